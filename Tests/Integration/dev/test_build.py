@@ -61,6 +61,7 @@ class PythonDependencies(BuildCase):
         self.assertEqual(json.loads(done.stdout).get("body"), "2.0 2.0", done.stderr)
 
     def test_each_kind_of_manifest_gives_its_versions_without_development_packages(self) -> None:
+        self.use_any_installer()
         standard = '[project]\nname = "a"\ndependencies = ["top<2"]\n[dependency-groups]\ndev = ["absent"]\n'
         poetry = '[tool.poetry.dependencies]\npython = "^3.8"\ntop = "^1.0"\nold = {version = "*", python = "<3.7"}\n'
         lock = "".join(f'[[package]]\nname = "{name}"\nversion = "1.0"\n' for name in ("top", "base", "absent"))
@@ -76,6 +77,7 @@ class PythonDependencies(BuildCase):
             self.assert_body(dev, expected, "/" + name)
 
     def test_layers_are_built_and_a_public_one_is_replaced_and_the_functions_own_packages_win(self) -> None:
+        self.use_any_installer()
         for version in ("2.9", "3.0"):
             wheel(self.wheels, "aws_lambda_powertools", version)
         layer = built({"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}, PYTHON)
@@ -238,6 +240,7 @@ class Production(BuildCase):
         self.assertIn("run `tidegate build` again", command("validate", folder=folder).stderr)
 
     def test_a_stack_that_does_not_name_its_build_gets_a_warning_if_that_has_packages(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "top", "1.0")
         folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": versions("top")})
         for files, stack, warns in (({}, {}, False), ({"src/requirements.txt": "top"}, {}, True),

@@ -75,6 +75,7 @@ class Python(ProductionCase):
         self.assert_body(dev, "own own 2.0")
 
     def test_a_requirements_file_that_differs_from_the_lock_gets_a_warning(self) -> None:
+        self.use_any_installer()
         self.project({**self.workspace, "src/requirements.txt": "top"})
         self.assertRegex(self.build("src/template.yaml"), "warning: src/requirements.txt .* uv.lock, and omits near and .* top==1.0")
         write(self.folder, {"src/requirements.txt": "-e ../near\ntop==1.0 ; python_version > '3'"})
@@ -83,6 +84,7 @@ class Python(ProductionCase):
         self.build("src/template.yaml")
 
     def test_an_outdated_lock_stops_the_build_unless_that_is_waived(self) -> None:
+        self.use_any_installer()
         self.project({**self.workspace, "src/pyproject.toml": pyproject("api", "top>1.0")})
         self.assertRegex(self.build("src/template.yaml", status=1), "uv.lock has no version of top.*--allow-unlocked")
         self.assertRegex(self.build("src/template.yaml", "--allow-unlocked"), "warning: .*uv.lock")

@@ -30,6 +30,7 @@ class AbsentSettings(BuildCase):
         self.assertIn("not in <your-region>", dev.process.output)
 
     def test_layer_folders_from_the_command_line_and_a_mail_address(self) -> None:
+        self.use_any_installer()
         events = {"Get": {"Type": "HttpApi", "Properties": {"Path": "/slip", "Method": "get"}}}
         stack = template(Hello=python(Layers=[{"Ref": "One"}, {"Ref": "Two"}], Environment={"Variables": {"A": {"Ref": "OurMailAddress"}}}),
                          Other=python(Layers=[{"Ref": "Slip"}], Events=events))

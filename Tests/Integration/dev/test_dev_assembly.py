@@ -70,6 +70,7 @@ class Templates(BuildCase):
 
 class Code(BuildCase):
     def test_shared_modules_and_their_packages_replace_the_layer_of_an_absent_stack(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "top", "1.0")
         dev = self.serve({"template.yaml": template(Hello=python(Timeout=60, Layers=[{"Fn::ImportValue": "common"}])),
                           "src/index.py": "import shared\n" + versions("shared"), "lib/shared/__init__.py": "from helper import VERSION",
@@ -80,6 +81,7 @@ class Code(BuildCase):
         self.assert_body(dev, "edited")
 
     def test_the_layers_of_another_service_are_found_by_name_and_by_their_implicit_output(self) -> None:
+        self.use_any_installer()
         stack = service() | {"custom": {"pythonRequirements": {"zip": True, "fileName": "build/requirements.txt"}}}
         stack["provider"]["layers"] = ["arn:aws:lambda:eu-west-1:123456789012:layer:a:7", "${cf:base-dev.BLambdaLayerQualifiedArn}"]
         layers = {"service": "base", "provider": {"name": "aws"}, "layers": {"a": {"path": "a"}, "b": {"path": "b"}}}
@@ -97,6 +99,7 @@ class Code(BuildCase):
         self.assert_body(dev, "ada,dev,y")
 
     def test_a_urllib3_that_is_too_old_for_boto3_is_replaced(self) -> None:
+        self.use_any_installer()
         for version in ("1.22", "1.26"):
             wheel(self.wheels, "urllib3", version)
         dev = self.serve({"infra/api.yaml": template(Hello=python(Timeout=60, CodeUri="s3://uploads/api.zip")),

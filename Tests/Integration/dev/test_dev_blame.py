@@ -171,6 +171,7 @@ USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties"
 
 class Blame(BuildCase):
     def test_hints_tell_similar_failures_apart(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "elder", "1.0", code=ELDER)
         wheel(self.wheels, "wire", "2.0", code="class Link: pass")
         stack = template(Hello=python("/{case}", kind="Api", Timeout=60, MemorySize=512), Users=USERS)

@@ -1,22 +1,19 @@
 """`tidegate dev` in fresh clones, which lack what their authors have: build output, variables, and old packages."""
 import json
 import os
-import re
-import shlex
 import subprocess
 import unittest
 
-from support.harness import ROOT, full_only
-from support.registries import PYTHON, BuildCase, wheel
+from support.harness import full_only
+from support.registries import PYTHON, UV, BuildCase, wheel
 from support.serverless import Dev, command, function, template, write
 from test_build import GO, python, requiring, versions
 from test_dev_projects import CODE, application, seen
 
-UV = ROOT / "var/installers/venv/bin/uv"
-
 
 class Packaging(BuildCase):
     def test_source_stands_in_for_absent_build_output_only_where_it_is_unambiguous(self):
+        self.use_any_installer()
         wheel(self.wheels, "top", "1.0")
         layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "dist/common.zip"}}
         dev = self.serve({
@@ -140,6 +137,7 @@ class Packaging(BuildCase):
             self.assert_body(dev, "1.0", "/old")
 
     def test_a_function_gets_what_its_deployment_would_have_added(self) -> None:
+        self.use_any_installer()
         for name, version in (("top", "1.0"), ("botocore", "1.20.5"), ("boto3", "1.17.5"), ("boto3", "1.40")):
             wheel(self.wheels, name, version)
         layer = "arn:aws:lambda:us-east-1:770693421928:layer:Klayers-p311-arm64-top:3"
@@ -171,6 +169,7 @@ class Packaging(BuildCase):
         self.assert_body(dev, "a")
 
     def test_the_requirements_beside_the_module_of_a_handler_are_installed(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "top", "1.0")
         dev = self.serve({"template.yaml": template(Hello=python(Handler="shop/api.handler")), "src/shop/api.py": versions("top"),
                           "src/shop/requirements.txt": "top"})
@@ -183,6 +182,7 @@ class Packaging(BuildCase):
             self.assert_body(dev, word)
 
     def test_the_requirements_plug_in_prefers_a_pipfile(self) -> None:
+        self.use_any_installer()
         for version, settings in (("1.0", {"usePipenv": False}), ("2.0", {})):
             wheel(self.wheels, "top", version)
             service = {"service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29},
@@ -210,6 +210,7 @@ class Packaging(BuildCase):
         self.assert_only_files(files)
 
     def test_only_an_old_botocore_in_a_layer_keeps_its_urllib3(self):
+        self.use_any_installer()
         for version in ("1.26", "2.0"):
             wheel(self.wheels, "urllib3", version)
         files, resources = {"src/index.py": versions("urllib3"), "src/requirements.txt": "urllib3"}, {}
@@ -269,6 +270,7 @@ class Packaging(BuildCase):
         self.assertIn("it was imported", command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_a_cdk_list_with_only_a_folder_that_is_no_package_is_skipped(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")
         folder = self.project({"infra/cdk.json": {"app": "python app.py"}, "infra/app.py": "import aws_cdk_core",
                                "infra/requirements.txt": "-e .", "requirements.txt": "aws-cdk.core"})
@@ -336,69 +338,6 @@ with open(os.environ["CDK_OUTDIR"] + "/manifest.json", "w") as file:
         dev = self.serve({"template.yaml": template(Hello=function(Runtime="go1.x", Handler="bin/list")), "src/go.mod": "module shop",
                           "src/todos/list.go": GO.replace("NUMBER", "1"), "src/todos/create.go": GO.replace("NUMBER", "2")})
         self.assert_body(dev, "1")
-
-
-class Values(BuildCase):
-    def test_a_template_beside_the_service_exports_under_any_stack_name(self):
-        shared = {**template(Log={"Type": "AWS::Logs::LogGroup"}),
-                  "Outputs": {"A": {"Value": "admins", "Export": {"Name": {"Fn::Sub": "${AWS::StackName}-Group"}}}}}
-        self.project({".git/HEAD": "", "shared/users.yaml": shared,
-                      "api/template.yaml": application(A={"Fn::ImportValue": "shop-login-Group"})})
-        with Dev(self.folder / "api") as dev:
-            self.assertEqual(seen(dev, "A"), ["admins"])
-        write(self.folder, {"shared/other.yaml": shared})
-        with Dev(self.folder / "api") as dev:
-            self.assertEqual(seen(dev, "A"), ["shop-login-group"])
-
-    def test_unset_variables_get_placeholders_but_never_decide_a_protection(self):
-        variables = {"A": "${env:JWT_SECRET}", "B": "${ssm:/shop/api-token}", "C": "${sls:stage}", "D": "${cf:data-dev.Name}"}
-        events = [{"httpApi": "GET /hello"}, {"httpApi": {"method": "GET", "path": "/closed", "authorizer": "${env:GUARD}"}}]
-        dev = self.serve({"index.js": CODE, "serverless.yml": {
-            "service": "shop", "provider": {"name": "aws", "stage": "${env:SHOP_STAGE}", "environment": variables},
-            "functions": {"hello": {"handler": "index.handler", "events": events}}},
-            "data/serverless.yml": {"service": "data", "provider": {"name": "aws"}, "resources": {
-                "Resources": {"Log": {"Type": "AWS::Logs::LogGroup"}}, "Outputs": {"Name": {"Value": "joined"}}}}})
-        self.assertEqual(seen(dev, *variables), ["jwt-secret", "api-token", "dev", "joined"])
-        self.assertIn("env:JWT_SECRET is not set, so functions get a placeholder", dev.process.output)
-        self.assertEqual(dev.get("/closed").status, 501)
-
-    def test_the_advice_for_a_service_without_a_name_works_in_a_shell(self) -> None:
-        variables = {"A": "${self:service:name}", "B": "${file(./my names.js):b}"}
-        files = {"index.js": CODE, "serverless.yml": {
-            "service": "${file(./names.js):a}", "provider": {"name": "aws", "environment": variables},
-            "functions": {"hello": {"handler": "index.handler", "events": [{"httpApi": "GET /hello"}]}}}}
-        advice = " ".join(set(re.findall(r"`(--value '.*?)`", self.serve(files).process.output)))
-        self.assertEqual(seen(self.serve(files, *shlex.split(advice.replace("...", "shop"))), "A", "B"), ["shop", "shop"])
-
-    def test_the_stage_parameter_is_dev_although_a_condition_reads_it(self):
-        body = {**application(A={"Fn::If": ["Live", "live", {"Ref": "Stage"}]}),
-                "Parameters": {"Stage": {"Type": "String", "AllowedValues": ["prod", "dev"]}},
-                "Conditions": {"Live": {"Fn::Equals": [{"Ref": "Stage"}, "prod"]}}}
-        self.assertEqual(seen(self.serve({"template.yaml": body}), "A"), ["dev"])
-
-    def test_only_an_edge_optimized_api_capitalizes_cookie(self):
-        code = "exports.handler = async (e) => ({statusCode: 200, body: Object.keys(e.headers).filter((n) => /cookie/i.test(n)) + ''});"
-        for kind, name in (("REGIONAL", b"cookie"), ("EDGE", b"Cookie")):
-            dev = self.serve({"template.yaml": {**template(Hello=function(kind="Api", InlineCode=code)),
-                                                "Globals": {"Api": {"EndpointConfiguration": kind}}}})
-            self.assertEqual(dev.get("/Prod/hello", [("cookie", "a=b")]).body, name)
-
-    def test_the_line_of_a_failed_request_names_a_malformed_result(self):
-        dev = self.serve({"template.yaml": template(Hello=function(kind="Api", InlineCode="exports.handler = async () => ({a: 1});"))})
-        self.assertEqual(dev.get("/Prod/hello").status, 502)
-        dev.wait_for("GET /Prod/hello 502")
-        self.assertRegex(dev.process.output, r"502 \d+ ms: .*Malformed")
-
-    def test_an_api_whose_plan_and_domain_were_made_by_hand_gets_a_key_and_an_option(self) -> None:
-        api = {"Auth": {"ApiKeyRequired": True}, "Domain": {"DomainName": {"Ref": "Host"}, "CertificateArn": "arn"}}
-        dev = self.serve({"template.yaml": {**template(Hello=function(kind="Api", InlineCode=CODE, Timeout=60)), "Globals": {"Api": api},
-                                            "Parameters": {"Host": {"Type": "String"}}}})
-        key = re.findall(r"x-api-key: (\w+)", dev.process.output)[0]
-        self.assertEqual([dev.get("/Prod/hello", fields).status for fields in ([], [("x-api-key", key)])], [403, 200])
-        self.assertIn("pass `--parameter Host=...`", dev.process.output)
-
-    def test_another_tool_is_named(self):
-        self.assertIn("Pulumi projects are not supported", command("dev", folder=self.project({"infra/Pulumi.yaml": ""})).stderr)
 
 
 if __name__ == "__main__":

@@ -331,6 +331,7 @@ VARIABLE_STEPS: dict[str, str] = {
 
 class Evidence(BuildCase):
     def test_steps_name_what_is_at_fault_and_no_variable_that_is_not(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "shelf", "3.1", code=SHELF)
         wheel(self.wheels, "elder", "1.0", code="hash([])")
         wheel(self.wheels, "httpx", "1.0", code="class Response:\n json = dict\n def __init__(self, status): self.status_code = status")

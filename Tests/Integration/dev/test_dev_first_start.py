@@ -123,6 +123,7 @@ def build_wheel(folder, *others):
         self.assertIn("npm stopped before it finished", result.stdout + result.stderr)
 
     def test_declared_bounds_get_no_warning(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "pandas", "1.5", requires="numpy (<2,>=1)")
         wheel(self.wheels, "numpy", "1.26")
         dev = self.serve({"index.py": versions("numpy"), "requirements.txt": "pandas==1.5", "serverless.yml": {

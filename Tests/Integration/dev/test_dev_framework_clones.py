@@ -100,6 +100,7 @@ class Clones(BuildCase):
             self.assertIn(text, done.stdout, done.stderr)
 
     def test_bundling_gives_modules_their_names_and_packages(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "top", "1.0")
         code = "import shared.own, top, two\ndef handler(*_): return {'statusCode': 200, 'body': shared.own.WORD + two.WORD + top.VERSION}"
         dev = self.serve({"cdk.json": {"app": "node app.js"}, "app.js": BUNDLES, "aws-s3-assets/lib/asset.js": ASSET,
@@ -148,6 +149,7 @@ class Clones(BuildCase):
             self.assert_body(dev, "given-kept", "/api/given-kept")
 
     def test_an_application_behind_serverless_wsgi_gets_the_stage_that_its_address_has(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "serverless_wsgi", "3.0", code=ADAPTER)
         service = {"service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29}, "plugins": ["serverless-wsgi"],
                    "custom": {"wsgi": {"app": "shop.app"}},

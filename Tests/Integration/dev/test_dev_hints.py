@@ -128,6 +128,7 @@ class Hints(BuildCase):
         dev.wait_for("raise the function's timeout")
 
     def test_an_error_inside_a_package_names_the_package(self) -> None:
+        self.use_any_installer()
         for name in ("colorsys", "adapter"):
             wheel(self.wheels, name, "1.0", code="raise AttributeError('outdated')")
         dev = self.serve({"src/index.py": "import colorsys", "src/requirements.txt": "colorsys\nadapter", "template.yaml": template(
@@ -137,6 +138,7 @@ class Hints(BuildCase):
             dev.wait_for(text)
 
     def test_failures_without_a_known_cause_get_a_next_step(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "adapter", "1.0", code="import logging\ndef handler(*_):\n try: import absent\n"
               " except ImportError: logging.exception('no view')\n return {'statusCode': 500}")
         dev = self.serve({"src/index.py": CODE, "src/requirements.txt": "adapter", "template.yaml": template(
@@ -149,6 +151,7 @@ class Hints(BuildCase):
             dev.wait_for(text)
 
     def test_an_application_that_zappa_failed_to_load_gets_the_first_hint_again(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "zappa", "1.0", code="tries = []\ndef handler(*_, app=None):\n tries.append(1)\n"
               " if len(tries) == 1: import index\n app()")
         dev = self.serve({"src/index.py": "1 / 0", "src/requirements.txt": "zappa",

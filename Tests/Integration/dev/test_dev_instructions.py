@@ -77,6 +77,7 @@ def table(name: str) -> dict[str, object]:
 
 class Packages(BuildCase):
     def test_an_import_is_installed_as_the_readme_says(self) -> None:
+        self.use_any_installer()
         for name in ("top", "and", "prose", "virtualenv", "comment", "placeholder", "own", "sibling", "cloned"):
             wheel(self.wheels, name, "6.6")
         for name in ("top", "extra", "packed", "declared"):
@@ -102,12 +103,14 @@ class Packages(BuildCase):
             self.assertIn(f"{name} names another package index", done.stderr)
 
     def test_a_project_in_its_own_environment_gets_its_uncompiled_requirements(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "top", "1.0")
         files = {"app/template.yaml": template(Hello=python(Timeout=60)), "app/pyvenv.cfg": "", "requirements.in": "top",
                  "app/src/index.py": "import top\n" + versions("top")}
         self.assert_body(self.serve(files), "1.0")
 
     def test_the_libraries_of_a_layer_are_replaced_if_they_cannot_load(self) -> None:
+        self.use_any_installer()
         layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}
         files = {"template.yaml": template(Hello=python(Timeout=60, Layers=[{"Ref": "Shared"}]), Shared=layer),
                  "src/index.py": versions("foreign", "partial", "whole"), "layer/python/whole/fast.so": ""}
@@ -160,6 +163,7 @@ class Frameworks(BuildCase):
         self.assertIn("cdk.json has no `app` command", self.failure({"cdk.json": {}, "template.yaml": data}))
 
     def test_the_cdk_around_chalice_gets_the_list_that_has_both(self) -> None:
+        self.use_any_installer()
         for name in ("aws_cdk_lib", "chalice", "boto3", "top"):
             wheel(self.wheels, name, "2.0")
         error = self.failure({

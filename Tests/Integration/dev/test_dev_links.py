@@ -117,6 +117,7 @@ class Links(BuildCase):
         self.assertIn("infra/data.yaml has no function and no API", command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_the_cdk_gets_deployment_settings_on_loopback_but_no_secrets(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "aws_cdk_lib", "2.0")
         folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": SETTINGS, "requirements.txt": "aws-cdk-lib==2.0"})
         error = command("dev", folder=folder, environment=self.environment).stderr

@@ -88,6 +88,7 @@ class NearMisses(BuildCase):
         self.assertNotIn("HOOKED", output)
 
     def test_a_cdk_list_with_only_its_folder_gives_way_to_poetry(self) -> None:
+        self.use_any_installer()
         for version in ("1.0", "1.5"):
             wheel(self.wheels, "aws_cdk_core", version, code=f"raise ValueError('{version} was imported')")
         self.project({"infra/cdk.json": {"app": "python app.py"}, "infra/app.py": "import aws_cdk_core", "infra/requirements.txt": "-e .",

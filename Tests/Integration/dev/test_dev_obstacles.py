@@ -130,6 +130,7 @@ class Obstacles(BuildCase):
         self.assertIn("app.py:2: `name` is a str; write upper", command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_partial_and_foreign_copies_of_packages_are_replaced(self) -> None:
+        self.use_any_installer()
         for name in ("foreign", "ignored"):
             wheel(self.wheels, name, "1.0")
         folder = self.project({

@@ -48,6 +48,7 @@ class Parts(BuildCase):
         dev.wait_for("one application is not served: a/.chalice/config.json")
 
     def test_an_import_is_taken_from_another_list_and_a_bad_line_is_skipped(self) -> None:
+        self.use_any_installer()
         for name in ("top", "unused", "unlisted", "uuid"):
             wheel(self.wheels, name, "1.0")
         dev = self.serve({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": "import top, uuid\n" + versions("top"),

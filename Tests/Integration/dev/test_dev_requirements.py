@@ -2,12 +2,10 @@
 import unittest
 import zipfile
 
-from support.harness import ROOT
-from support.registries import BuildCase, wheel
-from support.serverless import Dev, command, template, write
+from support.registries import UV, BuildCase, wheel
+from support.serverless import Dev, command, template
 from test_build import python, versions
 
-UV = ROOT / "var/installers/venv/bin/uv"
 BACKEND: str = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]'
 
 
@@ -15,10 +13,7 @@ BACKEND: str = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbacken
 class BrokenEntries(BuildCase):
     def setUp(self) -> None:
         super().setUp()
-        write(self.cache, {"bin/uv": f'#!/bin/sh\n[ "$1" = pip ] && set -- "$@" --no-index -f {self.wheels}\nexec {UV} "$@"'})
-        (self.cache / "bin/uv").chmod(0o755)
-        del self.environment["PIP_NO_INDEX"]
-        self.environment["PATH"] = f"{self.cache}/bin:{self.environment['PATH']}"
+        self.use_offline_uv()
         wheel(self.wheels, "top", "1.0")
         with zipfile.ZipFile(self.wheels / "native-1.0.zip", "w") as archive:
             archive.writestr("native-1.0/pyproject.toml", BACKEND)

@@ -6,7 +6,7 @@ import shutil
 import venv
 
 from support.registries import BuildCase, wheel
-from support.serverless import command, template
+from support.serverless import command, function, template
 from test_build import python
 from test_dev_resources import IDS, TABLE, Case, project, resource, sub
 
@@ -185,6 +185,7 @@ class Outputs(Case):
 
 class Packages(BuildCase):
     def test_only_lambda_python_gets_the_packages_of_the_functions(self):
+        self.use_any_installer()
         wheel(self.wheels, "boto3", "1.99")
         wheel(self.wheels, "shelf", "3.1")
         script = "import os, sys, shelf, boto3, index\nprint(sys.argv[1], 'got', shelf.VERSION, os.environ['LAMBDA_TASK_ROOT'][-3:])"
@@ -198,7 +199,7 @@ class Packages(BuildCase):
             self.skipTest("this system has `python`")
         wheel(self.wheels, "boto3", "1.99")
         self.environment["PATH"] = "/usr/bin:/bin"
-        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": ""}, "--setup", "python -c 'print(6 * 7, True)'")
+        dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": ""}, "--setup", "python -c 'print(6 * 7, True)'")
         self.assertIn("42 True", dev.process.output)
 
     def test_a_script_gets_boto3_unless_it_has_its_own(self):
@@ -206,7 +207,7 @@ class Packages(BuildCase):
         venv.create(self.cache / "bare", symlinks=True)
         self.environment["PATH"] = f"{self.cache}/bare/bin:{self.environment['PATH']}"
         script = "import boto3\nprint('got', boto3.VERSION)\nimport absent"
-        files = {"template.yaml": template(Hello=python()), "src/index.py": "", "seed.py": script, "own/boto3.py": "VERSION = 'own'"}
+        files = {"template.yaml": template(Hello=function()), "src/index.js": "", "seed.py": script, "own/boto3.py": "VERSION = 'own'"}
         dev = self.serve(files, "--setup", "python3 seed.py", "--setup", "PYTHONPATH=$PYTHONPATH:own python3 seed.py")
         for text in ("got 1.99", "got own", "use a Python that has the module"):
             self.assertIn(text, dev.process.output)

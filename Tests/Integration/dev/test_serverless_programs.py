@@ -116,6 +116,7 @@ class Obstacles(BuildCase):
             dev.wait_for("is taken from src/lib/myWord.ts")
 
     def test_the_settings_proposed_for_an_unknown_alias_work_despite_a_failed_installation(self) -> None:
+        self.add_program("npm", "exit 1")
         for prefix in ("@", "~/", "src/", "@app/"):
             self.prepare(f"import {{word}} from '{prefix}lib/myWord'", {"package.json": {"devDependencies": {"absent": "1"}}})
             write(self.folder, {"tsconfig.json": self.output().split("tsconfig.json with ")[1].splitlines()[0]})

@@ -130,6 +130,7 @@ class TerraformOmissions(TerraformCase):
         self.assertEqual(self.serve(FILES, "--parameter", "entry=main.run").get("/").status, 501)
 
     def test_a_layer_from_a_script_gets_its_requirements_if_it_is_the_only_layer(self) -> None:
+        self.use_any_installer()
         wheel(self.wheels, "greeting", "1.0")
         dev = self.serve({
             "app/main.tf": MODULE.replace("  memory_size", "layers = [aws_lambda_layer_version.shared.arn]\nmemory_size") + LAYER,

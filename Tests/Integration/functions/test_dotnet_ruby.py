@@ -62,6 +62,8 @@ class Case(unittest.TestCase):
         self.environment = {"XDG_CACHE_HOME": home, "HOME": home, "PATH": f"{DOTNET}:{os.environ['PATH']}", "UseSharedCompilation": "false",
                             "MSBUILDDISABLENODEREUSE": "1", "DOTNET_TieredPGO": "0", "DOTNET_GENERATE_ASPNET_CERTIFICATE": "false",
                             "DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE": "true"}
+        # The SDK would spend much of a short build on optimizing its own code.
+        self.environment["DOTNET_TC_CallCountThreshold"] = "FFFF"
         self.count = 0
 
     def build(self, folder: pathlib.Path) -> dict[str, Any]:

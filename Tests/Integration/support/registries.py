@@ -13,9 +13,11 @@ import urllib.parse
 import zipfile
 from typing import Any
 
-from support.serverless import FRAMEWORKS, WITH_FRAMEWORKS, Dev, Project
+from support.harness import FULL, ROOT
+from support.serverless import FRAMEWORKS, WITH_FRAMEWORKS, Dev, Project, write
 
 PYTHON: str = next((FRAMEWORKS / "lib").iterdir()).name
+UV: pathlib.Path = ROOT / "var/installers/venv/bin/uv"
 
 
 def wheel(folder: pathlib.Path, name: str, version: str, requires: str = "", code: str = "") -> None:
@@ -94,6 +96,22 @@ class BuildCase(unittest.TestCase):
             "UV_OFFLINE": "1", "npm_config_registry": self.npm.url, "npm_config_cache": str(self.cache / "npm"),
             "npm_config_update_notifier": "false", "YARN_REGISTRY": self.npm.url, "YARN_DISABLE_SELF_UPDATE_CHECK": "true",
             "GOPROXY": "off", "CARGO_NET_OFFLINE": "true", "no_proxy": "*"}
+
+    def add_program(self, name: str, script: str) -> None:
+        """Puts a shell script first on PATH."""
+        write(self.cache, {f"bin/{name}": f"#!/bin/sh\n{script}"})
+        (self.cache / "bin" / name).chmod(0o755)
+        self.environment["PATH"] = f"{self.cache}/bin:{self.environment['PATH']}"
+
+    def use_offline_uv(self) -> None:
+        self.add_program("uv", f'[ "$1" = pip ] && shift 2 && set -- pip install --no-index -f {self.wheels} "$@"\nexec {UV} "$@"')
+        # Tidegate avoids uv if this variable is set. Only pip reads the other spelling, and so stays offline.
+        self.environment["PIP_no_index"] = self.environment.pop("PIP_NO_INDEX")
+
+    def use_any_installer(self) -> None:
+        """For a test that does not depend on the installer. It gets pip in `make test-full`, and otherwise uv, which is much faster."""
+        if UV.exists() and not FULL:
+            self.use_offline_uv()
 
     def project(self, files: dict[str, Any]) -> pathlib.Path:
         self.folder = self.enterContext(Project(files))
