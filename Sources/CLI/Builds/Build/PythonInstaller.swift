@@ -17,7 +17,7 @@ struct PythonInstaller {
         throw FunctionError("found no Python 3.\(minorMin) or newer; install it (apt-get install python3 python3-venv), or install uv")
       }
       progress("Installing \(packages.joined(separator: " ")); this happens once")
-      try PythonInstaller(python: python, progress: progress).makeEnvironment(folder, installing: packages, from: folder)
+      try PythonInstaller(python: python, progress: progress).makeToolEnvironment(folder, installing: packages)
     }
   }
 
@@ -26,6 +26,21 @@ struct PythonInstaller {
     let path: String = BuildCache().path("environments", key: key)
     if !BuildFiles.exists(path + "/bin/python") { BuildFiles.remove(path + ".complete") }
     return try BuildCache().entry("environments", key: key, fill: fill)
+  }
+
+  /// Our own tools need neither pip nor setuptools in their environment, and installing those takes several seconds.
+  private func makeToolEnvironment(_ folder: String, installing packages: [String]) throws(FunctionError) {
+    // Older releases of pip cannot install into another environment.
+    let probe: [String] = [python.executable, "-I", "-c", "import pip; assert int(pip.__version__.split('.')[0]) >= 23"]
+    guard try uv() == nil, (try? ExternalCommand(probe, in: "/").run()) != nil else {
+      return try makeEnvironment(folder, installing: packages, from: folder)
+    }
+    try makeEnvironmentWithoutPip(folder, installing: ["--no-compile"] + packages, from: folder)
+  }
+
+  private func makeEnvironmentWithoutPip(_ folder: String, installing arguments: [String], from start: String) throws(FunctionError) {
+    try run([python.executable, "-m", "venv", "--clear", "--without-pip", folder], in: "/")
+    try run(try pip() + ["--python", folder + "/bin/python"] + PythonInstaller.pipArguments + arguments, in: start)
   }
 
   func makeEnvironment(_ folder: String, installing arguments: [String], from workingFolder: String) throws(FunctionError) {
@@ -37,8 +52,7 @@ struct PythonInstaller {
       try run([own, "-I", "-m", "pip"] + PythonInstaller.pipArguments + ["--no-compile"] + arguments, in: workingFolder)
     } else {
       // Debian's python3 can create an environment with pip only if python3-venv is installed.
-      try run([python.executable, "-m", "venv", "--clear", "--without-pip", folder], in: "/")
-      try run(try pip() + ["--python", own] + PythonInstaller.pipArguments + arguments, in: workingFolder)
+      try makeEnvironmentWithoutPip(folder, installing: arguments, from: workingFolder)
     }
   }
 
