@@ -307,14 +307,14 @@ def member_step(error: BaseException) -> str:
 
 
 def attribute_step(error: BaseException) -> str:
-    """For a class or an object that lacks an attribute. Assignments are found by name, so they may concern another object."""
+    """For an attribute that a class of the project lacks. Assignments are found by name, so they may concern another object."""
     absent = re.fullmatch(r"(type object )?'(\w+)' (?:object )?has no attribute '(\w+)'", str(error))
     if not absent or not isinstance(error, AttributeError):
         return ""
     is_class, kind, name = absent.groups()
     homes = [each["__file__"] for each in modules() if issubclass(type(each.get(kind)), type) and each[kind].__module__ == each["__name__"]]
     if len(homes) != 1:
-        return f"use an attribute that {kind} has, or supply an object that has {name}"
+        return ""
     step = f"define {name} in the class {kind} ({shown(homes[0])})"
     assignment = re.compile(rf"\s*([\w.]+)\.{name} ?(?::[^=]+)?=[^=]")
     for file in [*homes, *(each["__file__"] for each in modules())]:
