@@ -89,8 +89,9 @@ SANITIZED_TESTS := $(PYTHON) -B Tests/Runners/sanitized.py $(if $(JOBS),--proces
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-17s %s\n", $$1, $$2 }' Makefile
 
+# At a low priority, because `make test` builds at the same time. The build needs both cores at first, and leaves one idle later.
 setup: ## install what building and testing needs (as root), or say what is missing
-	@ops/setup test
+	@nice -n 6 ops/setup test
 
 setup-run:
 	@ops/setup run
@@ -124,9 +125,8 @@ package-here: build-optimized ## make those packages from this machine's own bui
 build-tools: build
 	$(BUILD_QUICK) --product sign-request
 
-# At the lowest priority, because the Python tests run at the same time.
 build-tests: setup ## build the unit tests, the fuzzers' replays and the simulators against the modules of make build
-	$(subst $(SWIFT) build,nice -n 19 $(SWIFT) build,$(BUILD_QUICK)) --build-tests
+	$(BUILD_QUICK) --build-tests
 
 run: build ## build, then start the quickstart: three nodes, two upstreams, a status line a second
 	@ops/quickstart --binary $(BINARY) $(QUICKSTART)

@@ -98,6 +98,7 @@ def run_tests(module: Path, listing: Path) -> None:
     wanted = set(json.loads(listing.read_text()))
     tests = {test.id(): test for test in tests_of(module) if test.id() in wanted}
     gc.freeze()
+    gc.set_threshold(20_000)
     gc.enable()
     recorder = Recorder(listing.with_suffix(".results"))
     unittest.TestSuite(tests.values()).run(recorder)

@@ -82,22 +82,22 @@ class Allocations(unittest.TestCase):
         self.assertIn("0 errored, 0 timeout", done.stdout)
         return self.counted() - before
 
-    def per_request(self, *arguments):
+    def per_request(self, arguments, length):
         """What a further request on a warm connection costs: the difference of two runs that differ in nothing but their length."""
         self.drive(WARM, arguments)
         answered = self.answered()
-        short, long = self.drive(SHORT, arguments), self.drive(LONG, arguments)
-        self.assertEqual(self.answered() - answered, SHORT + LONG, "every request was answered with 2xx")
-        return (long - short) / (LONG - SHORT)
+        short, long = self.drive(SHORT, arguments), self.drive(length, arguments)
+        self.assertEqual(self.answered() - answered, SHORT + length, "every request was answered with 2xx")
+        return (long - short) / (length - SHORT)
 
     def answered(self):
         return self.gateway.metrics()["tidegate_responses_total", (("class", "2xx"),)]
 
-    def check(self, budget, name, *arguments):
+    def check(self, budget, name, *arguments, length=LONG):
         with self.subTest(name):
             # A pool that grows by a page in the longer run looks like a cost; one that is paid by every request is there every time.
             for _ in range(TRIES):
-                cost = self.per_request(*arguments)
+                cost = self.per_request(arguments, length)
                 if cost < budget:
                     break
             print(f"{cost:7.3f} allocations a request, {budget} allowed: {name}", flush=True)
@@ -109,7 +109,7 @@ class Allocations(unittest.TestCase):
         self.check(NOTHING, "HTTP/1.1, pipelined", "--h1", "-c4", "-m4", f"{self.plain}/bytes/128")
         self.check(NOTHING, "HTTP/1.1, bodies of requests", "--h1", "-c8", "-d", SOURCE, f"{self.plain}/anything")
         self.check(NOTHING, "HTTP/1.1, chunked responses", "--h1", "-c8", f"{self.plain}/stream/5")
-        self.check(NOTHING, "HTTP/1.1, bodies larger than a buffer", "--h1", "-c4", f"{self.plain}/bytes/300000")
+        self.check(NOTHING, "HTTP/1.1, bodies larger than a buffer", "--h1", "-c4", f"{self.plain}/bytes/300000", length=LONG // 3)
 
     def test_http2_allocates_nothing(self):
         self.start()

@@ -10,6 +10,7 @@ private struct SlotServer {
   /// Every so many requests take so long.
   var slow: (each: Int, service: UInt64)?
   var random = SeededRandom(seed: 5)
+  /// When each slot becomes free, the earliest first.
   private var free: [UInt64]
 
   init(slots: Int, service: UInt64) {
@@ -19,10 +20,10 @@ private struct SlotServer {
 
   /// When a request that comes now is answered.
   mutating func take(at now: UInt64) -> UInt64 {
-    let slot = free.indices.min { free[$0] < free[$1] }!
     let isSlow = slow.map { Int(random.next() % UInt64($0.each)) == 0 } ?? false
-    free[slot] = max(free[slot], now) + (isSlow ? slow?.service ?? service : service)
-    return free[slot]
+    let done = max(free.removeFirst(), now) + (isSlow ? slow?.service ?? service : service)
+    free.insert(done, at: free.lastIndex { $0 <= done }.map { $0 + 1 } ?? 0)
+    return done
   }
 }
 
@@ -47,14 +48,14 @@ private func offer(
   var underWay: [(sent: UInt64, done: UInt64)] = []
   for number in 0..<Int(perSecond * seconds) {
     let now = awake(start + UInt64(number) * 1_000_000 / perSecond)
-    underWay.sort { $0.done < $1.done }
     while let first = underWay.first, first.done <= now {
       underWay.removeFirst()
       load.answered.append(first.done - first.sent)
       limit.note((first.done - first.sent) * 1000, now: first.done * 1000)
     }
     if limit.admits(underWay: UInt32(underWay.count), priority: priority(number)) {
-      underWay.append((now, awake(server.take(at: now))))
+      let done = awake(server.take(at: now))
+      underWay.insert((now, done), at: underWay.lastIndex { $0.done <= done }.map { $0 + 1 } ?? 0)
     } else {
       load.refused += 1
     }

@@ -160,8 +160,9 @@ import Testing
   @Test func hostileBytesAreNoPurgeOrAWholeOne() throws {
     var random = SeededRandom(seed: 11)
     var read = 0
+    let samples = try PurgeTests.samples().map(\.encoded)
     for round in 0..<20_000 {
-      var bytes = try PurgeTests.samples()[round % 7].encoded
+      var bytes = samples[round % 7]
       for _ in 0..<(1 + random.below(4)) {
         switch random.below(3) {
         case 0 where !bytes.isEmpty: bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(truncatingIfNeeded: random.next())
@@ -175,7 +176,7 @@ import Testing
       _ = purge.matches(key: PurgeTests.key("a", "/x"), tags: [1])
     }
     #expect(read > 100 && read < 19_000)
-    for cut in try PurgeTests.samples().map(\.encoded) {
+    for cut in samples {
       for length in 0..<cut.count { #expect(Purge(decoding: Array(cut[..<length]), stamp: 0) == nil) }
     }
   }
