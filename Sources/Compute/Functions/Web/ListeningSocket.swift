@@ -17,6 +17,8 @@ struct ListeningSocket {
 
   static func all(in tree: ProcessTree) -> [ListeningSocket] {
     let held: [Int64: ProcessTree.Socket] = Dictionary(tree.sockets().map { ($0.inode, $0) }) { $1 }
+    // Reading the kernel's tables takes milliseconds, and a server has no socket for most of its start.
+    if held.isEmpty { return [] }
     var found: [ListeningSocket] = []
     var line: [CChar] = [CChar](repeating: 0, count: 512)
     for table in ["/proc/net/tcp", "/proc/net/tcp6"] {

@@ -70,8 +70,10 @@ final class PropertyAudit {
     let parts: [String] = written.split(separator: ":").map(String.init)
     if let same = known.first(where: { $0.lowercased() == parts.joined(separator: "::").lowercased() }) { return same }
     guard parts.count == 3 else { return nil }
-    let services: [String] = PropertyTable.shared.services.sorted()
-    guard let service = services.contains(parts[1]) ? parts[1] : NearMiss.nearest(to: parts[1], among: services) else { return nil }
+    let services: Set<String> = PropertyTable.shared.services
+    guard let service = services.contains(parts[1]) ? parts[1] : NearMiss.nearest(to: parts[1], among: services.sorted()) else {
+      return nil
+    }
     let prefix: String = "AWS::\(service)::"
     // One slip removes and inserts at most a letter each. With more, it may be a type that AWS has added since.
     let names: [String] = known.compactMap { $0.after(prefix) }

@@ -1,4 +1,5 @@
 // Searching and replacing in text, by bytes, so that the cost is linear and combining characters hide no delimiter.
+import Runtime
 
 extension String {
   /// Replaces each `opening NAME closing` for which `replacement` returns text. NAME is not empty and has at most `Limits.nameBytes`.
@@ -32,36 +33,7 @@ extension String {
   }
 
   /// The parts between the occurrences of `separator`, including empty ones.
-  func parts(separatedBy separator: String) -> [String] {
-    let count: Int = utf8.count
-    let length: Int = separator.utf8.count
-    guard length > 0, length <= count else { return [self] }
-    // Pointers are many times faster than arrays in a build that does not optimize this module.
-    return String.parts(of: self, count, separatedBy: separator, length) ?? [self]
-  }
-
-  /// Nil if the separator does not occur.
-  private static func parts(
-    of bytes: UnsafePointer<UInt8>, _ count: Int, separatedBy needle: UnsafePointer<UInt8>, _ length: Int
-  ) -> [String]? {
-    var parts: [String] = []
-    var start: Int = 0
-    var cursor: Int = 0
-    while cursor + length <= count {
-      var matched: Int = 0
-      while matched < length, bytes[cursor + matched] == needle[matched] { matched += 1 }
-      guard matched == length else {
-        cursor += 1
-        continue
-      }
-      parts.append(String(decoding: UnsafeRawBufferPointer(start: bytes + start, count: cursor - start), as: UTF8.self))
-      cursor += length
-      start = cursor
-    }
-    guard start > 0 else { return nil }
-    parts.append(String(decoding: UnsafeRawBufferPointer(start: bytes + start, count: count - start), as: UTF8.self))
-    return parts
-  }
+  func parts(separatedBy separator: String) -> [String] { TextParts.of(self, separatedBy: separator) }
 
   func includes(_ part: String) -> Bool { parts(separatedBy: part).count > 1 }
   func replacingAll(_ old: String, with new: String) -> String { parts(separatedBy: old).joined(separator: new) }
@@ -71,7 +43,10 @@ extension String {
     utf8.starts(with: prefix.utf8) ? String(decoding: utf8.dropFirst(prefix.utf8.count), as: UTF8.self) : nil
   }
 
-  var trimmed: String { String(drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed()) }
+  var trimmed: String {
+    guard let last = lastIndex(where: { !$0.isWhitespace }) else { return "" }
+    return String(self[...last].drop { $0.isWhitespace })
+  }
 
   /// Whether the text is not empty and has only ASCII letters, digits and the characters of `others`.
   func isWord(allowing others: String = "") -> Bool { !isEmpty && utf8.allSatisfy { $0.isAlphanumeric || others.utf8.contains($0) } }

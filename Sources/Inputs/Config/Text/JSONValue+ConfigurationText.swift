@@ -48,7 +48,7 @@ extension JSONValue {
       case "\r": result += "\\r"
       default:
         // YAML takes some characters for line ends that JSON does not (YAML 1.1 §5.4), and what is written here is read as YAML as well.
-        if scalar.value < 0x20 || scalar.value == 0x7F || [0x85, 0x2028, 0x2029, 0xFEFF].contains(scalar.value) {
+        if scalar.value < 0x20 || scalar.value >= 0x7F && [0x7F, 0x85, 0x2028, 0x2029, 0xFEFF].contains(scalar.value) {
           result += "\\u" + String(UInt64(scalar.value), radix: 16, width: 4)
         } else {
           result.unicodeScalars.append(scalar)

@@ -17,8 +17,13 @@ public struct Distribution: Hashable, Sendable {
   public init() {}
 
   public init(_ snapshot: HistogramSnapshot) {
-    for (index, count) in snapshot.counts.enumerated() where count != 0 {
-      cells.append(Cell(index: UInt16(truncatingIfNeeded: index), count: count))
+    // Most cells are empty. Without optimization, an iterator would make this loop many times slower.
+    let counts: [UInt64] = snapshot.total == 0 ? [] : snapshot.counts
+    let end: Int = counts.count
+    var index: Int = 0
+    while index < end {
+      if counts[index] != 0 { cells.append(Cell(index: UInt16(truncatingIfNeeded: index), count: counts[index])) }
+      index += 1
     }
     sum = snapshot.sum
   }
