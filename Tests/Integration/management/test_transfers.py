@@ -52,7 +52,7 @@ def manage(node, method, target, service, body=b"", fields=(), **signing):
 
 def archive(files, method=zipfile.ZIP_DEFLATED):
     buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w", method) as writer:
+    with zipfile.ZipFile(buffer, "w", method, compresslevel=1) as writer:
         entry = zipfile.ZipInfo("bootstrap")
         entry.external_attr = 0o100755 << 16
         writer.writestr(entry, "#!/bin/sh\n")

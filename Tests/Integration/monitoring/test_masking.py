@@ -99,12 +99,13 @@ class Masking(unittest.TestCase):
         purge = self.gateway.admin("/purge", "POST", deployers.AUTHORIZED, '{"url": "http://plain.test/x?token=hush"}')
         self.assertEqual(purge.status, 200)
         wait_until(lambda: fetch(self.gateway, "/errors").count("cannot log in with") == 2, "both errors are listed")
-        for gateway in self.gateway, self.peer:
-            texts = {**pages(gateway), **{path: fetch(gateway, path) for path in VIEWS}}
+        crawled = {gateway: pages(gateway) for gateway in (self.gateway, self.peer)}
+        for gateway, found in crawled.items():
+            texts = {**found, **{path: fetch(gateway, path) for path in VIEWS}}
             self.assertEqual({path: leaks for path, text in texts.items() if (leaks := LEAK.findall(text))}, {})
             self.assertIn('"fallback": "***"', texts["/stages"])
         self.assertIn("postgres://***@db.test/shown", fetch(self.gateway, "/stages"))
-        everything = html.unescape("".join(pages(self.gateway).values()))
+        everything = html.unescape("".join(crawled[self.gateway].values()))
         for shown in "x-origin-secret: ***", "x-plan: shown", "/x?token=***&page=shown":
             self.assertIn(shown, everything)
 

@@ -75,14 +75,10 @@ class Upgrade:
         self.assert_still_has("commands", current_commands())
 
     def test_configuration_keys_are_still_known(self):
-        sections = collections.defaultdict(list)
-        for name in self.listed("configuration-keys"):
-            *path, last = name.split(".")
-            sections[tuple(path)].append(last)
-        for path, names in sections.items():
+        for path in by_section(self.listed("configuration-keys")):
             with self.subTest(".".join(path)):
                 # The invented key shows that validation reached this section.
-                self.assertEqual(unknown_keys(path, (*names, "invented")), ["invented"])
+                self.assertEqual(unknown_keys(path), ["invented"])
 
 
 class UpgradeOfDeployments(Upgrade):
@@ -116,6 +112,19 @@ class Defaults(unittest.TestCase):
         self.assertEqual(sorted(released - set(fixtures.defaults())), [], "a change of default is a break; add a setting instead")
 
 
+def by_section(keys):
+    sections = collections.defaultdict(list)
+    for name in keys:
+        *path, last = name.split(".")
+        sections[tuple(path)].append(last)
+    return sections
+
+
+@functools.cache
+def released_keys():
+    return by_section(line for file in sorted(fixtures.FIXTURES.glob("*/configuration-keys.txt")) for line in file.read_text().splitlines())
+
+
 # Releases share most of their names, and each result takes a process.
 @functools.cache
 def current_commands():
@@ -123,9 +132,9 @@ def current_commands():
 
 
 @functools.cache
-def unknown_keys(path, names):
-    """Which of the names `tidegate validate` reports as unknown in the section at `path`."""
-    value = dict.fromkeys(names, "x")
+def unknown_keys(path):
+    """What `tidegate validate` reports as unknown in the section at `path`, given the keys of all releases and an invented one."""
+    value = dict.fromkeys([*released_keys()[path], "invented"], "x")
     for index, step in reversed(list(enumerate(path))):
         if step == "*":
             step = "GET /x" if path[index - 1] in ("routes", "methods") else "x"

@@ -267,7 +267,8 @@ def deploy_function(site, node):
 @kind(1)
 def deploy_image(site, node):
     aws, name = site.aws(node, "lambda"), site.name()
-    site.registry.push(shell_image(Path(site.folder, "image"), "cat name", layer({"name": name})), "soak")
+    # Each backup would take a second to compress the layers.
+    site.registry.push(shell_image(Path(site.folder, "image"), "cat name", layer({"name": name}), gzip_level=1), "soak")
     aws.create_function(FunctionName=name, Role=ROLE, Timeout=DEADLINE, PackageType="Image",
                         Code={"ImageUri": f"127.0.0.1:{site.registry.port}/soak"})
     try:

@@ -47,6 +47,12 @@ def of_threads(pid, name):
                 yield file.read(4096)
 
 
+def is_busy(thread_folder):
+    with contextlib.suppress(OSError), open(f"{thread_folder}/stat", "rb", buffering=0) as file:
+        return re.search(rb"\) [RD] ", file.read(4096)) is not None
+    return False
+
+
 def descendants(pid):
     children = [int(child) for listed in of_threads(pid, "children") for child in listed.split()]
     return children + [each for child in children for each in descendants(child)]
@@ -149,11 +155,14 @@ class Probe:
 
     def wait_until_quiet(self):
         """Waits up to five seconds until no thread runs or waits for the disk, so that work after a response counts for its kind."""
-        deadline, quiet = time.monotonic() + 5, 0
+        deadline, quiet, busy = time.monotonic() + 5, 0, None
         while quiet < 2 and time.monotonic() < deadline:
             time.sleep(0.02)
-            is_busy = any(b") R " in stat or b") D " in stat for pid in self.serving for stat in of_threads(pid, "stat"))
-            quiet = 0 if is_busy else quiet + 1
+            # Reading all threads is expensive, so the one that was busy is read first.
+            if not (busy and is_busy(busy)):
+                threads = (f"/proc/{pid}/task/{thread}" for pid in self.serving for thread in os.listdir(f"/proc/{pid}/task"))
+                busy = next(filter(is_busy, threads), None)
+            quiet = 0 if busy else quiet + 1
 
     @contextlib.contextmanager
     def measuring(self, kind, operations):

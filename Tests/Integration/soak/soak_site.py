@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import json
 import os
+import sysconfig
 import tempfile
 import time
 from pathlib import Path
@@ -18,7 +19,7 @@ from support.image_registry import Registry
 from support.issuers import Issuer, inline
 from support.logins import Provider
 from support.preload import preloading
-from support.serverless import node_with
+from support.serverless import node_with, write
 from support.sockets import IAM
 
 KEY = "a-configured-key-0123456789"
@@ -82,6 +83,10 @@ class Site(contextlib.ExitStack):
         # The system's Python lacks awslambdaric, so each node keeps retrying its installation.
         Path(self.folder, "python3").symlink_to("/usr/bin/python3")
         environment |= {"PATH": f"{self.folder}:{os.environ['PATH']}", "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": os.devnull}
+        # The real pip takes a second of CPU to fail.
+        packages = sysconfig.get_path("purelib", "posix_user", {"userbase": self.folder})
+        write(Path(packages), {"pip.py": "if __name__ == '__main__': raise SystemExit('ERROR: No matching distribution found')"})
+        environment["PYTHONUSERBASE"] = self.folder
         if self.clock:
             environment |= {**self.clock.environment, "LD_PRELOAD": f"{environment['LD_PRELOAD']} {self.clock.environment['LD_PRELOAD']}"}
         for index in range(self.size):

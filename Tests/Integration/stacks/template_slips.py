@@ -26,7 +26,7 @@ class Protected:
 
     @property
     def lines(self):
-        return yaml.safe_dump(json.loads(json.dumps(self.template)), sort_keys=False, width=1000).splitlines()
+        return yaml.dump(json.loads(json.dumps(self.template)), Dumper=yaml.CSafeDumper, sort_keys=False, width=1000).splitlines()
 
 
 def stack(kind="Api", api=None, event=None, shared=None):
@@ -135,16 +135,22 @@ def translator_factory():
     """The imports are slow, so listing the tests does without them."""
     import boto3
     from samtranslator.parser.parser import Parser
-    from samtranslator.translator.translator import Translator
+    from samtranslator.translator import translator
+    # Each translation would spend most of its time on validating AWS's policy templates again.
+    translator.make_policy_template_for_function_plugin = functools.cache(translator.make_policy_template_for_function_plugin)
     session = boto3.session.Session(region_name="us-east-1", aws_access_key_id="none", aws_secret_access_key="none")
-    return lambda: Translator({}, Parser(), boto_session=session)
+    return lambda: translator.Translator({}, Parser(), boto_session=session)
+
+
+def parsed(text):
+    return yaml.load(text, yaml.CSafeLoader)
 
 
 def translate(text):
     """The translator's output, or None if it refuses the template."""
     translator = translator_factory()()
     try:
-        return translator.translate(yaml.safe_load(text), {}, get_managed_policy_map=dict)
+        return translator.translate(parsed(text), {}, get_managed_policy_map=dict)
     except Exception:  # It raises more than its own errors, and a deployment fails with each.
         return None
 
@@ -208,7 +214,7 @@ def slip(lines, random):
         (index,) = random.choices(range(len(lines)), weights)
         try:
             changed = random.choice([indent, move, misspell, retype])(lines, index, random)
-            if yaml.safe_load("\n".join(changed)) != yaml.safe_load("\n".join(lines)):
+            if parsed("\n".join(changed)) != parsed("\n".join(lines)):
                 return "\n".join(changed) + "\n"
         except yaml.YAMLError:
             continue

@@ -4,23 +4,9 @@ import gzip
 import http.server
 import json
 import ssl
-import subprocess
 import threading
 
-from support.harness import ROOT
-
 Call = collections.namedtuple("Call", "method target fields body client")
-SIGNER = """
-import json, sys
-from botocore.auth import S3SigV4Auth, SigV4Auth
-from botocore.awsrequest import AWSRequest
-from botocore.credentials import Credentials
-method, url, fields, body, key, secret, region, service = json.load(sys.stdin)
-request = AWSRequest(method=method, url=url, headers=fields, data=bytes.fromhex(body))
-request.context["timestamp"] = fields["x-amz-date"]
-signer = (S3SigV4Auth if service == "s3" else SigV4Auth)(Credentials(key, secret), service, region)
-print(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request))
-"""
 
 
 class Service(http.server.ThreadingHTTPServer):
@@ -68,10 +54,15 @@ def payload(call):
 
 def signed_by(call, secret):
     """(key, region, service, signed fields) if botocore computes the same signature with this secret, else None."""
+    # These imports are slow, and few users of this module need them.
+    from botocore.auth import S3SigV4Auth, SigV4Auth
+    from botocore.awsrequest import AWSRequest
+    from botocore.credentials import Credentials
     parts = dict(part.strip().split("=", 1) for part in call.fields["authorization"].split(" ", 1)[1].split(","))
     key, _, region, service, _ = parts["Credential"].split("/")
     fields = {name: call.fields[name] for name in parts["SignedHeaders"].split(";")}
-    request = [call.method, f"http://{call.fields['host']}{call.target}", fields, call.body.hex(), key, secret, region, service]
-    expected = subprocess.run(
-        [ROOT / "var/test/venv/bin/python3", "-c", SIGNER], input=json.dumps(request), capture_output=True, text=True, check=True).stdout
-    return (key, region, service, set(fields)) if expected.strip() == parts["Signature"] else None
+    request = AWSRequest(call.method, f"http://{call.fields['host']}{call.target}", headers=fields, data=call.body)
+    request.context["timestamp"] = fields["x-amz-date"]
+    signer = (S3SigV4Auth if service == "s3" else SigV4Auth)(Credentials(key, secret), service, region)
+    expected = signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request)
+    return (key, region, service, set(fields)) if expected == parts["Signature"] else None

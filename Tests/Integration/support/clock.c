@@ -14,6 +14,8 @@
 static volatile long *offset;
 static ElfW(Addr) first, end;
 static int is_sanitized;
+// The C library's function needs no system call.
+static int (*library_clock)(clockid_t, struct timespec *);
 
 // The program comes first.
 static int find_program(struct dl_phdr_info *program, size_t size, void *unused) {
@@ -33,6 +35,7 @@ __attribute__((constructor)) static void begin(void) {
   close(file);
   dl_iterate_phdr(find_program, NULL);
   is_sanitized = dlsym(RTLD_DEFAULT, "__interceptor_clock_gettime") != NULL;
+  if (!is_sanitized) library_clock = dlsym(RTLD_NEXT, "clock_gettime");
 }
 
 struct frame {
@@ -47,7 +50,7 @@ static _Unwind_Reason_Code find_frame(struct _Unwind_Context *context, void *arg
 }
 
 int clock_gettime(clockid_t clock, struct timespec *time) {
-  int result = syscall(SYS_clock_gettime, clock, time);
+  int result = library_clock ? library_clock(clock, time) : syscall(SYS_clock_gettime, clock, time);
   if (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE) return result;
   struct frame caller = {.depth = 2, .address = (ElfW(Addr))__builtin_return_address(0)};
   // A sanitizer's interceptor is part of the program, and the libraries' calls pass through it too.

@@ -78,7 +78,7 @@ def python_layer() -> bytes:
         "usr/bin/python3": link(python.name), "var/task/.keep": "", "entry.sh": '#!/bin/sh\nexec python3 -m awslambdaric "$1"\n'})
 
 
-def write_layout(folder: Path, layers: list[bytes], architecture: str = ARCHITECTURE, **settings: Any) -> Path:
+def write_layout(folder: Path, layers: list[bytes], architecture: str = ARCHITECTURE, gzip_level: int = 0, **settings: Any) -> Path:
     """Writes an image in the OCI layout. `settings` are members of its configuration, such as `Cmd`."""
     (folder / "blobs/sha256").mkdir(parents=True, exist_ok=True)
 
@@ -92,7 +92,7 @@ def write_layout(folder: Path, layers: list[bytes], architecture: str = ARCHITEC
     configuration: dict[str, Any] = {"os": "linux", "architecture": architecture, "config": settings, "rootfs": root, "history": history}
     manifest: dict[str, Any] = {
         "schemaVersion": 2, "mediaType": MEDIA + "manifest.v1+json", "config": blob("config.v1+json", json.dumps(configuration).encode()),
-        "layers": [blob("layer.v1.tar+gzip", gzip.compress(each, 0, mtime=0)) for each in layers]}
+        "layers": [blob("layer.v1.tar+gzip", gzip.compress(each, gzip_level, mtime=0)) for each in layers]}
     index: dict[str, Any] = {"schemaVersion": 2, "manifests": [blob("manifest.v1+json", json.dumps(manifest).encode())]}
     (folder / "index.json").write_text(json.dumps(index))
     (folder / "oci-layout").write_text('{"imageLayoutVersion": "1.0.0"}')
