@@ -14,6 +14,7 @@ public struct TerraformModule {
   private var folders: [String]
   private var hasFunctionsOrAPIs: Bool = false
   private var hasAPI: Bool = false
+  private var hasFunction: Bool = false
   private var callsRemoteModule: Bool = false
   private var hasData: Bool = false
   private var configuresProvider: Bool = false
@@ -40,6 +41,7 @@ public struct TerraformModule {
       let item: [String] = Array(words.dropFirst(words.first == "module" ? 2 : 0))
       guard item.count > 1 else { continue }
       if item[0] == "resource", TerraformModule.apiPrefixes.contains(where: item[1].hasPrefix) { hasAPI = true }
+      if item[0] == "resource", item[1] == "aws_lambda_function" { hasFunction = true }
       switch item[0] {
       case "resource" where TerraformModule.servedSigns.contains(item[1]): hasFunctionsOrAPIs = true
       case "resource" where TerraformModule.dataSigns.contains(item[1]): hasData = true
@@ -80,10 +82,12 @@ public struct TerraformModule {
   }
 
   /// The result of `roots` that has an API, if no other can have one. What a remote module declares is not known.
+  /// An API without a function of its own probably needs those of another root, so it is not chosen.
   public static func onlyAPI(among files: [String]) -> String? {
     let modules: [TerraformModule] = files.map { TerraformModule(folder: BuildFiles.parent(BuildFiles.absolute($0))) }
     let possible = zip(files, modules).filter { $0.1.hasAPI || $0.1.callsRemoteModule }
-    return possible.count == 1 && possible[0].1.hasAPI ? possible[0].0 : nil
+    guard possible.count == 1, let (file, module) = possible.first else { return nil }
+    return module.hasAPI && module.hasFunction ? file : nil
   }
 
   /// One file of each root module with functions or APIs. Of several environments, only the nearest to development is returned.
