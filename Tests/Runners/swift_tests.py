@@ -18,7 +18,7 @@ SECONDS_MAX: int = 3600
 # EX_UNAVAILABLE, with which Swift Testing reports that it found no test.
 NO_TESTS: int = 69
 # These targets take about half of the time, so a run of all tests gives them a process of their own.
-HEAVIEST: str = r"^(Gossip|Proxy|Events)Tests\."
+HEAVIEST: str = r"^(Gossip|Proxy|Events|Cache|Tidy)Tests\."
 
 
 def read_events(lines: list[str]) -> list[Result]:
