@@ -25,6 +25,21 @@ def table(event):
 def staged(event):
     import boto3
     boto3.resource("dynamodb").Table("clients").scan()
+def prefixed(event):
+    from shop.users import names
+def foreign(event):
+    from store.users import other
+def download(event):
+    import http.client, socket
+    client = http.client.HTTPConnection("reports.s3.amazonaws.com")
+    client.sock = socket.create_connection(("127.0.0.1", os.environ["AWS_ENDPOINT_URL"].split(":")[-1]))
+    client.request("GET", "/a.csv")
+    json.load(client.getresponse())
+def driver(event):
+    os.getenv("DB_HOST")
+    code = "try: raise OSError('could not connect')\\nexcept OSError: import logging; logging.exception('')"
+    exec(compile(code, "/orm.py", "exec"), {"__name__": "orm"})
+    return {"statusCode": 500}
 def handler(event, context):
     return globals()[event["rawQueryString"]](event)
 """
@@ -36,14 +51,22 @@ class NearMisses(BuildCase):
         stack = template(Hello=python(Timeout=60, MemorySize=512, Environment={"Variables": variables}),
                          Clients={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "clients_dev"}},
                          Orders={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "Orders-Dev"}})
-        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "libs/prices/setup.cfg": "", "libs/prices/prices/net.py": ""})
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "libs/prices/setup.cfg": "", "libs/prices/prices/net.py": "",
+                          "src/users/names.py": ""})
         steps = {"library": "copy libs/prices/prices into", "path": "/hello has no path parameter", "table": "existing table Orders-Dev",
-                 "staged": "existing table clients_dev",
+                 "staged": "existing table clients_dev", "prefixed": "write `from users import names`",
+                 "foreign": "if store comes from a package", "download": "cp FILE s3://reports/KEY", "driver": "--env DB_HOST=",
                  "unquoted": '(index.py:8), write "input" there', "server": "(db.invalid), which you can change with --env STORE_URL="}
         for case, text in steps.items():
             dev.get("/hello?" + case)
             dev.wait_for(text)
         self.assertNotIn("hunter2", dev.process.output)
+
+    def test_an_absent_handler_may_be_in_an_absent_layer(self) -> None:
+        wrapped = python(Handler="wrapper.handler", Layers=["arn:aws:lambda:us-east-1:111122223333:layer:agent:1"])
+        dev = self.serve({"template.yaml": template(Hello=wrapped), "src/index.py": CODE})
+        dev.get("/hello")
+        dev.wait_for("if it comes from the absent layer")
 
     def test_the_routes_of_a_misspelled_api_name_the_declared_one(self) -> None:
         event = {"Type": "HttpApi", "Properties": {"ApiId": {"Ref": "ShopApi"}, "Path": "/other", "Method": "GET"}}

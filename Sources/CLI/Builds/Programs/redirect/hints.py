@@ -220,6 +220,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             where = tracing().exit_taken(["^return"])[0]
             suspect = f"what {where} returns to it" if where else "its settings"
             step = project.absent_application(text, name) or tracing().database_step(text) or advice(text)
+            suspects_variables |= kind_of(step) in ("server", "network")
             step = step or f"check {suspect}, or pin the version that the code was written for"
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:

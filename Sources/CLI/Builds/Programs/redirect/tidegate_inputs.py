@@ -325,6 +325,10 @@ def record_response(receiver: "Any", result: "Any") -> None:
         step = tagged("refusal", "check the credentials and the request that the code sends there", f"{host} responded with {status}")
         if redirect and re.search(redirect.split(" ")[2], host):
             step = f"because {host} exists only at AWS, pass --aws, or give the code the address of your own server"
+            s3 = re.match(r"(?:([\w.-]+)\.)?s3[.-]", host)
+            if s3 and status == 404:
+                command = "aws s3 mb s3://{0}; aws s3 cp FILE s3://{0}/KEY".format(s3[1] or "BUCKET")
+                step = f"because the local server has no object at that URL, upload it with --setup '{command}', or pass --aws"
     # A package's thread, such as that of a download, works for the main thread.
     frame = own_frame(sys._getframe()) or own_frame(sys._current_frames().get(MAIN_THREAD))
     if frame:

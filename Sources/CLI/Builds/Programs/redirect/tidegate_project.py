@@ -186,11 +186,27 @@ def module_advice(name: str, code: str) -> str:
         return f"{outer}/ has that name but is outside the function's code; copy {outer}/{entry} into that code, or list a package"
     if "TIDEGATE_LACKS_LAYER" in os.environ:
         return f"the function runs without a layer that may have {name}; pass the --value in the warning above, or require its package"
+    own = unprefixed_import(name, code)
+    if own:
+        return f"the function has no {name}/; if its own code is meant, write `{own}`; otherwise add the package to requirements.txt"
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
         step = f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
         others = ", ".join(sorted(absent_imports() - {name})[:12])
         return step + (others and "; these imports are not installed either: " + others)
     return ""
+
+
+def unprefixed_import(name: str, code: str) -> str:
+    """The statement without its top-level name, if the function has what it then imports. Its author's folder may have had that name."""
+    found = re.match(rf"(from|import) {name}(?:\.([\w.]+))?(?: import \(?(\w+))?", code)
+    if not found:
+        return ""
+    module, member = ROOT + (found[2] or "").replace(".", "/"), found[3]
+    text = "".join(lines_of(module + ".py") or lines_of(module + "/__init__.py"))
+    path = f"{module}/{member}" if member else module
+    is_defined = found[2] and member and re.search(rf"(?m)^(def |class )?{member}\b", text)
+    is_module = path != ROOT and (os.path.isfile(path + ".py") or os.path.isfile(path + "/__init__.py"))
+    return code.replace(f" {name}." if found[2] else f"from {name} ", " ", 1).strip() if is_defined or is_module else ""
 
 
 def absent_imports() -> "set[str]":
@@ -238,6 +254,8 @@ def absent_handler(wanted: str) -> str:
         step = f"{home}/ has that module; make it the function's folder in the template, or copy its files into the function's folder"
     elif not homes and module.startswith("wsgi") and "serverless-wsgi" in "".join(lines_of(ROOT + "serverless.yml")):
         step = "for serverless-wsgi, set the handler to wsgi_handler.handler"
+    elif not homes and not moved and not inside and "TIDEGATE_LACKS_LAYER" in os.environ:
+        step = f"if it comes from the absent layer, pass the --value in the warning above; otherwise {step}"
     return f"the function's code has no {wanted}; {step}"
 
 
