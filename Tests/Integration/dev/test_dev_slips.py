@@ -21,6 +21,16 @@ class SettingSlips(BuildCase):
             self.assertIn(warning, dev.process.output)
         self.assertNotIn("s3cret", dev.process.output)
 
+    def test_commas_between_overrides_are_read_as_by_the_sam_cli(self) -> None:
+        stack = template(Hello=python(Environment={"Variables": {"A": {"Fn::Sub": "${A}|${B}|${C}|${D}|${E}|${F}"}}}))
+        stack["Parameters"] = {name: {"Type": "String", "Default": "0"} for name in "ABCDEF"}
+        overrides = ['A="a,b", B=b, C="c",D="d"', 'ParameterKey="E",ParameterValue="e",ParameterKey=F,ParameterValue="f"']
+        settings = f"[default.global.parameters]\nparameter_overrides = {overrides}"
+        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER, "samconfig.toml": settings})
+        self.assert_body(dev, "a,b|b,|c|0|e|f")
+        for warning in ("keeps its last comma", "text after a closing quote"):
+            self.assertIn(warning, dev.process.output)
+
     def test_the_dotenv_plugin_without_its_file(self) -> None:
         dev = self.serve({"serverless.yml": service() | {"plugins": ["serverless-dotenv-plugin"]}, "index.py": HANDLER})
         self.assertIn(".env is absent or empty", dev.process.output)

@@ -94,14 +94,22 @@ struct SAMConfiguration {
   private mutating func words(_ text: String) -> [String] {
     var (words, word, rest): ([String], String, Substring) = ([], "", text[...])
     var quote: Character?
+    var quotesValue: Bool = false
     while let character = rest.popFirst() {
       if character == "\\", let next = rest.first, "\"' ".contains(next) {
         word.append(rest.removeFirst())
       } else if character == quote {
         quote = nil
+        guard quotesValue else { continue }
+        words.append(exchange(&word, with: ""))
+        skipSeparator(in: &rest)
       } else if quote == nil, "\"'".contains(character), word.isEmpty || word.hasSuffix("=") {
         quote = character
+        quotesValue = word.hasPrefix("ParameterKey=") ? word.hasSuffix(",ParameterValue=") : word.drop { $0 != "=" } == "="
       } else if quote == nil, character.isWhitespace {
+        if word.hasSuffix(","), word.contains("=") {
+          warnings.append("a value in parameter_overrides keeps its last comma, as in the SAM CLI; separate parameters with spaces only")
+        }
         words.append(exchange(&word, with: ""))
       } else {
         word.append(character)
@@ -109,5 +117,13 @@ struct SAMConfiguration {
     }
     if quote != nil { warnings.append("a quote in parameter_overrides is not closed, so all that follows it is one value; close it") }
     return (words + [word]).filter { !$0.isEmpty }
+  }
+
+  /// The SAM CLI ends a value at its closing quote, and goes on at the next space or `ParameterKey`.
+  private mutating func skipSeparator(in rest: inout Substring) {
+    rest = rest.drop { $0 == "," }
+    guard rest.first?.isWhitespace == false, !rest.hasPrefix("ParameterKey=") else { return }
+    rest = rest.drop { !$0.isWhitespace }
+    warnings.append("text after a closing quote in parameter_overrides is ignored, as in the SAM CLI; separate parameters with spaces")
   }
 }
