@@ -51,6 +51,15 @@ def repeated(**first: object) -> dict[str, object]:
 
 
 class Obstacles(BuildCase):
+    def test_a_plugin_adds_external_folders(self) -> None:
+        settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["../libs/prices/"]}}}
+        code = "from prices.net import WORD\ndef handler(*_): return {'statusCode': 200, 'body': WORD}"
+        dev = self.serve({"api/serverless.yml": service() | settings, "api/index.py": code, "libs/prices/net.py": "WORD = 'first'",
+                          "old/prices/net.py": "WORD = 'other'"})
+        self.assert_body(dev, "first")
+        write(self.folder, {"libs/prices/net.py": "WORD = 'edited'"})
+        self.assert_body(dev, "edited")
+
     def test_steps_come_from_the_state_of_the_failed_code(self) -> None:
         dev = self.serve({"src/index.py": MISTAKES, "lib/common.py": "", "template.yaml": template(
             Hello=python("/{case}", kind="Api", Timeout=60, Environment={"Variables": {"PORT": "none"}}),

@@ -110,6 +110,15 @@ struct ServerlessFunctions {
     return variables
   }
 
+  /// serverless-package-external links these into the service's folder, which a function with a `module` does not get.
+  private func externalFolders(of function: Node) -> Node {
+    guard service.plugins.has("package-external"), function["module"].isNull else { return .null }
+    let copies: [Node] = custom["packageExternal"]["external"].items.compactMap { entry -> Node? in
+      entry.knownText?.split(separator: "/").last.map { Node(members: [("source", entry), ("target", Node(String($0)))]) }
+    }
+    return Node(copies)
+  }
+
   /// What the plug-ins would build, as the `Metadata` that the builders read.
   private func build(_ function: Node, runtime: String) -> Node {
     if runtime.hasPrefix("python") {
@@ -125,7 +134,7 @@ struct ServerlessFunctions {
         "WSGIApplication": isWSGI ? inModule : .null, "TextMimeTypes": custom["wsgi"]["textMimeTypes"],
         "RequirementsFile": custom["pythonRequirements"]["fileName"], "PackageFolders": Node(custom["pythonRequirements"]["vendor"].items),
         "PreferredManifest": preferred, "ZipsPackages": custom["pythonRequirements"]["zip"],
-        "HasWSGIAdapter": service.plugins.has("wsgi") && !isWSGI ? "true" : .null,
+        "HasWSGIAdapter": service.plugins.has("wsgi") && !isWSGI ? "true" : .null, "Copies": externalFolders(of: function),
       ]
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }

@@ -40,8 +40,10 @@ struct ServerlessPlugins {
       let isHarmless: Bool = ServerlessPlugins.harmless.contains(name) || name.hasPrefix("offline-")
       guard !isHarmless, !(ServerlessPlugins.bundlers + ServerlessPlugins.covered).contains(name) else { continue }
       hasUnknown = true
-      expansion.reportUnsupported(
-        full, at: entry.origin, "the plug-in \(Shown.text(full)) is not run, so what it adds or protects is absent")
+      let effect: String =
+        name == "package-external"
+        ? "but `tidegate dev` adds its `external` folders to Python functions" : "so what it adds or protects is absent"
+      expansion.reportUnsupported(full, at: entry.origin, "the plug-in \(Shown.text(full)) is not run, \(effect)")
     }
   }
 
