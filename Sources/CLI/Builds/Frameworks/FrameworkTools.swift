@@ -132,6 +132,8 @@ struct FrameworkTools {
     let dates: [ManifestDate?] = ManifestDate.candidates(for: file, context: context)
     var all: [Attempt] = dates.indices.map { Attempt(dates: Array(dates[$0...])) }
     guard project.kind == .zappa else { return all }
+    let canUseDates: Bool = context.sessionFolder != nil && !PythonInstaller.hasOwnIndex
+    if canUseDates, declaresPython2, dates[0] == nil { return [Attempt(dates: [ManifestDate.python38], ignoresManifest: true)] + all }
     let isRetired: Bool = lists.flatMap(\.lines).contains {
       $0.range(of: #"(?i)^zappa==0\.([0-3]\d|4[0-7])\b"#, options: .regularExpression) != nil
     }
@@ -143,7 +145,6 @@ struct FrameworkTools {
     } else if isRetired {
       throw FunctionError("Zappa before 0.48 needs a version of Python before 3.7; list a newer one in \(BuildFiles.shown(file))")
     }
-    let canUseDates: Bool = context.sessionFolder != nil && !PythonInstaller.hasOwnIndex
     let isLater: Bool = dates[0].map { $0.day > ManifestDate.python38.day } ?? true
     if canUseDates, isLater, runtime(in: [project.folder], date: nil) == ManifestDate.python38.runtime {
       all.insert(Attempt(dates: [ManifestDate.python38], ignoresManifest: !lists.isEmpty), at: lists.isEmpty ? 0 : all.count)
@@ -229,6 +230,8 @@ struct FrameworkTools {
 
   /// The version that the project names. Otherwise that of its date or `python3`, unless `pyproject.toml` requires a newer one.
   private func runtime(in folders: [String], date: ManifestDate?) -> String {
+    // The function loads the tool's packages, and runs on this version in place of Python 2.
+    if declaresPython2 { return "python3.7" }
     func minor(in file: String, after key: String) -> Int? {
       let line: Substring? = BuildFiles.text(file)?.split(whereSeparator: \.isNewline).first { $0.contains(key) }
       return line?.components(separatedBy: "3.").dropFirst().first.flatMap { Int($0.prefix(while: \.isNumber)) }
@@ -242,6 +245,14 @@ struct FrameworkTools {
     let usual: Int? = date.flatMap { Int($0.runtime.dropFirst("python3.".count)) }
     let required: Int? = least.flatMap { $0 > usual ?? PythonInterpreter.standard?.minor ?? 0 ? $0 : nil }
     return [exact, vendoredMinor, date == nil ? nil : pipenv, required, usual].compactMap { $0 }.first.map { "python3.\($0)" } ?? "python3"
+  }
+
+  /// Whether Zappa's stage has the runtime python2.7.
+  private var declaresPython2: Bool {
+    guard project.kind == .zappa, let stages = try? BuildFiles.document(project.file) else { return false }
+    let stage: JSONValue? = stages[project.settings["zappa:stage"] ?? "dev"] ?? stages.members.first?.value
+    let base: JSONValue = stages[at: stage?["extends"]?.stringValue ?? ""]
+    return (stage?["runtime"]?.stringValue ?? base["runtime"]?.stringValue) == "python2.7"
   }
 
   /// The version of Python that the libraries in Chalice's `vendor` folder are compiled for, if they agree.

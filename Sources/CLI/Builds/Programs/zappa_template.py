@@ -176,7 +176,11 @@ if packages == "manifest":
     if runtime == "python3.7":
         runtime = cli.stage_config.get("runtime", "python3.6")
 if cli.stage_config.get("runtime", "python" + major).startswith("python2"):
-    runtime = "python2.7"
+    # That runtime stands for Python 3.7, which cannot load the packages of a newer environment.
+    if packages == "environment" and major == "3" and runtime != "python3.7":
+        notices.append("warning: Lambda has retired python2.7, so the function runs on %s; change the stage's runtime" % runtime)
+    else:
+        runtime = "python2.7"
 resources["Function"] = {
     "Type": "AWS::Lambda::Function",
     "Metadata": {"BuildProperties": build},
