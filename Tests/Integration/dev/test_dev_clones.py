@@ -238,6 +238,7 @@ class Packaging(BuildCase):
                              "exit('SHOP_NAME must be set')": "failed: SHOP_NAME must be set; pass each with --env",
                              "import os; raise ValueError(os.environ['KIND'])": "failed: ValueError: sample;",
                              "import os; raise ValueError(os.getenv('KIND', 'own'))": "failed: ValueError: own;",
+                             r"exit('Bad environment variables:\n- A_B (absent)\n- C_D')": "- A_B (absent) - C_D; pass each with --env",
                              "exit(3)": "correct what the tool reports above"}.items():
             write(folder, {"app.py": code, ".env.example": "KIND='sample'"})
             self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
@@ -254,14 +255,30 @@ class Packaging(BuildCase):
             self.commit(GIT_COMMITTER_DATE="2024-01-01T12:00:00Z")
             error = command("dev", folder=folder, environment=self.environment).stderr
             self.assertEqual("other releases" in error, retries, error)
+            self.assertIn("failed: RuntimeError: no; app.py:1", error.split("other releases")[0])
 
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
-    def test_zappa_on_python_3_8_gets_releases_that_still_ran_on_it(self) -> None:
+    def test_other_releases_are_not_tried_for_a_mistake_in_a_cdk_application(self) -> None:
+        self.use_uv()
+        self.publish("aws_cdk", ("2.0", 2020, "def create(scope): scope.node"))
+        self.npm.documents["/aws-cdk/"] = self.npm.documents["/aws_cdk/"]
+        cases = {"import aws_cdk\naws_cdk.create(1)": False, "class Shop: pass\nShop().table": False, "\n'a' + 1": False,
+                 "\n'a'.newer_method()": True}
+        for code, retries in cases.items():
+            folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": code, "requirements.txt": "aws-cdk==2.0"})
+            self.commit(GIT_COMMITTER_DATE="2024-01-01T12:00:00Z")
+            error = command("dev", folder=folder, environment=self.environment).stderr
+            self.assertEqual("other releases" in error, retries, error)
+            self.assertIn("app.py:2", error.splitlines()[-1])
+
+    @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
+    def test_zappa_on_a_retired_python_gets_releases_that_still_ran_on_it(self) -> None:
         self.use_uv()
         for name in ("zappa", "setuptools"):
             self.publish(name, ("1.0", 2024, "raise ValueError('older')"), ("2.0", 2025, "raise ValueError('later')"))
-        folder = self.project({"zappa_settings.json": {"dev": {"runtime": "python3.8"}}, "boto3.py": ""})
-        self.assertIn("failed: ValueError: older", command("dev", folder=folder, environment=self.environment).stderr)
+        for runtime, text in {"python3.8": "failed: ValueError: older", "python2.7": "ValueError: older"}.items():
+            folder = self.project({"zappa_settings.json": {"dev": {"runtime": runtime}}, "boto3.py": ""})
+            self.assertIn(text, command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_the_cdk_is_installed_from_any_list_of_requirements(self) -> None:
         wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")

@@ -172,6 +172,8 @@ public struct FrameworkProject: Codable, Sendable {
         if kind == .cdk, !addsPackages, isFinal { throw error }
         guard let remaining = tools.attempts?.dropFirst(addsPackages ? 0 : 1), !remaining.isEmpty else { throw failure ?? error }
         if addsPackages { failure = nil }
+        // The next installation can take minutes, and the user may see the mistake at once.
+        if kind == .cdk, !addsPackages, tools.lastFailure?.place != nil { initial.context.progress("\(error)") }
         var next: FrameworkTools = initial
         next.includesGroups = needsGroups || addsPackages && tools.includesGroups
         next.borrowed = tools.borrowed + found

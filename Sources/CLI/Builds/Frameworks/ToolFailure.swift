@@ -23,7 +23,7 @@ struct ToolFailure {
   /// The last line, if it asks for variables. Code that checks them often exits without a traceback.
   private(set) var demand: String?
   /// The last line of the project's code in a traceback, and all its files there.
-  private var place: String?
+  private(set) var place: String?
   private var files: Set<String> = []
   private var isCause: Bool = false
   private var isInTraceback: Bool = false
@@ -31,6 +31,11 @@ struct ToolFailure {
 
   /// Whether the innermost frame is the project's.
   private var isRaisedInProject: Bool = false
+  /// Whether the innermost frame is in a function of the CDK, and no package was loading.
+  private var isRaisedInCDK: Bool = false
+  private var isLoadingPackage: Bool = false
+  /// A heading about environment variables, with the items that have followed it.
+  private var listedVariables: String?
 
   /// The top-level module that Python did not find.
   var absentModule: String? {
@@ -63,7 +68,20 @@ struct ToolFailure {
     func matches(_ pattern: String) -> Bool { exception?.range(of: pattern, options: .regularExpression) != nil }
     let lacksInput: Bool = matches(#"got NoneType|'NoneType' object|not "?NoneType|Cannot find (index|entry|asset|image|file)"#)
     let isRefused: Bool = matches(#"^RuntimeError|__init__\(\) "#) || isRaisedInProject && matches("aws_cdk|argument")
-    return lacksInput || isPinned && (isRefused || isOwnMistake)
+    let misusesValue: Bool =
+      matches("know how to convert object to JSON: <")
+      || isRaisedInProject
+        && matches(#"^TypeError: (can only concatenate|(list|string|tuple) indices|'(str|int|list|dict)' object is not)"#)
+    // The CDK's generated code also fails in its calls of typeguard, whose release can be open.
+    let isWrongCall: Bool = isRaisedInCDK && matches("^(Type|Attribute)Error") && !matches("check_type|typeguard")
+    return lacksInput || misusesValue || isPinned && (isRefused || isOwnMistake || isWrongCall || lacksOwnAttribute)
+  }
+
+  /// Whether an object of one of the project's classes lacks an attribute.
+  private var lacksOwnAttribute: Bool {
+    let parts: [String] = exception?.components(separatedBy: "'") ?? []
+    guard parts.count > 2, parts[0] == "AttributeError: " else { return false }
+    return files.compactMap(BuildFiles.text).contains { $0.contains("class \(parts[1])(") || $0.contains("class \(parts[1]):") }
   }
 
   init(folder: String) { self.folder = folder }
@@ -71,10 +89,7 @@ struct ToolFailure {
   mutating func read(_ line: String) {
     if line.hasPrefix("Traceback "), !isCause { advice = nil }
     if !line.isEmpty { isCause = line.hasPrefix("The above exception was the direct cause") }
-    if !line.isEmpty {
-      let namesVariable: Bool = line.range(of: ToolFailure.demandPattern, options: .regularExpression) != nil
-      demand = namesVariable ? TerminalText.singleLine(String(line.prefix(400))) : nil
-    }
+    if !line.isEmpty { readDemand(line) }
     if let text = exception, text.contains("with the following errors:"), text.count < 800, line.drop(while: \.isWhitespace).first == "[" {
       // The CDK validates all constructs at the end, so the failing statement is not the mistake.
       exception = text + " " + TerminalText.singleLine(String(line.drop(while: \.isWhitespace).prefix(400)))
@@ -105,6 +120,8 @@ struct ToolFailure {
     guard parts.count > 2, parts[2].hasPrefix(", line ") else { return }
     isInTraceback = true
     isRaisedInProject = false
+    if line.contains("site-packages"), line.hasSuffix("in <module>") { isLoadingPackage = true }
+    isRaisedInCDK = !isLoadingPackage && ["aws_cdk", "constructs", "jsii"].contains { line.contains("/site-packages/\($0)/") }
     isStartingProgram = line.hasSuffix("in _execute_child")
     guard !line.contains("site-packages") else { return }
     let file: String = BuildFiles.absolute(parts[1], in: folder)
@@ -112,6 +129,17 @@ struct ToolFailure {
     files.insert(file)
     isRaisedInProject = true
     place = Shown.text("\(file.dropFirst(folder.count + 1)):\(parts[2].dropFirst(", line ".count).prefix(while: \.isNumber))")
+  }
+
+  private mutating func readDemand(_ line: String) {
+    if let list = listedVariables, line.range(of: #"^[\s*-]*[A-Z]+_[A-Z]"#, options: .regularExpression) != nil {
+      listedVariables = String("\(list) \(line)".prefix(400))
+    } else {
+      listedVariables = line.hasSuffix(":") && line.lowercased().contains("environment variables") ? line : nil
+    }
+    let text: String = listedVariables ?? line
+    let namesVariable: Bool = text.range(of: ToolFailure.demandPattern, options: .regularExpression) != nil
+    demand = namesVariable ? TerminalText.singleLine(String(text.prefix(400))) : nil
   }
 
   /// - Parameter environment: the one that the tool had.
