@@ -4,7 +4,8 @@ import unittest
 
 from support.harness import ROOT, free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import FRAMEWORKS, Dev, command, get, returning, write
+from support.serverless import FRAMEWORKS, Dev, command, get, returning, template, write
+from test_build import python
 from test_dev_projects import application
 
 # Has the parts of the CDK's class that Tidegate wraps.
@@ -116,6 +117,22 @@ class Clones(BuildCase):
             self.assert_body(dev, "given strong stored", "/live/users")
             self.assertEqual(get(dev.port + 1, "/", host="localhost").body, b"orders")
 
+    def test_the_cdk_finds_the_name_of_a_secret_in_its_arn(self) -> None:
+        parts = {"Fn::Split": ["-", {"Fn::Select": [6, {"Fn::Split": [":", {"Ref": "Login"}]}]}]}
+        name = {"Fn::Join": ["-", [{"Fn::Select": [index, parts]} for index in (0, 1)]]}
+        secret = {"Type": "AWS::SecretsManager::Secret", "Properties": {"SecretString": "sesame"}}
+        code = ("import boto3, os\ndef handler(*_): return {'statusCode': 200, "
+                "'body': boto3.client('secretsmanager').get_secret_value(SecretId=os.environ['NAME'])['SecretString']}")
+        stack = template(Login=secret, Other=secret, Hello=python(Timeout=60, Environment={"Variables": {"NAME": name}}))
+        dev = self.serve({"my-shop.json": stack, "src/index.py": code})
+        self.assert_body(dev, "sesame")
+        self.assertIn("my-shop-Other", dev.process.output)
+
+    def test_the_banner_of_jsii_is_left_out(self) -> None:
+        error = self.failure({"cdk.json": {"app": "node jsii-runtime.js"},
+                              "jsii-runtime.js": "console.error('!! old Node !!'); console.error('the cause'); process.exit(1);"})
+        self.assertIn("exit code 1: the cause", error)
+
     def test_django_accepts_the_local_address(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, **DJANGO})
@@ -126,6 +143,13 @@ class Clones(BuildCase):
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "", "project_name": "shop"}}})
         self.assertIn("the stage dev has no application for requests", dev.process.output)
+
+    def test_a_zappa_stage_for_python_2_runs_on_the_python_of_the_active_environment(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        stage = {"app_function": "shop.app", "project_name": "shop", "runtime": "python2.7"}
+        dev = self.serve({"zappa_settings.json": {"dev": stage}, **DJANGO})
+        self.assertEqual(dev.get("/dev/", host="localhost").status, 200)
+        self.assertIn("the function runs on " + PYTHON, dev.process.output)
 
     def test_the_env_option_overrides_the_settings_of_zappa(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)

@@ -173,6 +173,14 @@ function wrapAssets(exports) {
   });
 }
 
+// Older releases of jsii ignore the variable that silences their banner about Node.js, and Python prints it as bytes.
+if (process.argv[1]?.endsWith('jsii-runtime.js')) {
+  const { error } = console, { stripVTControlCharacters } = require('util');
+  console.error = (...parts) => {
+    if (!stripVTControlCharacters(String(parts[0])).startsWith('!!')) error(...parts);
+  };
+}
+
 const load = Module.prototype.load, readFileSync = fs.readFileSync;
 Module.prototype.load = function (file, ...rest) {
   read.add(file);
