@@ -91,7 +91,7 @@ help: ## list these targets
 
 # At a low priority, because `make test` builds at the same time. The build needs both cores at first, and leaves one idle later.
 setup: ## install what building and testing needs (as root), or say what is missing
-	@nice -n 6 ops/setup test
+	@nice -n 9 ops/setup test
 
 setup-run:
 	@ops/setup run
