@@ -30,6 +30,8 @@ struct DevProject {
 
   /// The ids of the APIs, in the order of their ports.
   private(set) var apis: [String] = []
+  /// The REST and HTTP APIs, by id.
+  private(set) var definitions: [String: APIDefinition] = [:]
 
   /// - Parameter earlier: the `apis` of the previous reading. They keep their order, so that adding an API moves none to another port.
   init(_ given: DevOptions, reader: ProjectStacks, adminToken: String, earlier: [String]) {
@@ -68,6 +70,9 @@ struct DevProject {
       if isTemplate, let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
         faults.append("--stage \(Shown.text(stage)): no API of \(file) has this stage; the stages are \(stages.joined(separator: ", "))")
       }
+      for api in reader.stacks.flatMap(\.definition.apis) where api.kind == .rest || api.kind == .http {
+        definitions[api.id] = DefinitionFile.imported(api.document, api.kind == .rest ? .rest : .http, .ignore).definition
+      }
       findAPIsWithoutPlan(in: reader.stacks.map(\.definition))
       let served: [String] = (documents + stacks).flatMap(\.apis)
       apis = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
@@ -90,9 +95,7 @@ struct DevProject {
   private mutating func findAPIsWithoutPlan(in stacks: [StackDefinition]) {
     let covered: Set<String> = Set(stacks.flatMap(\.plans).flatMap(\.stages).map(\.api))
     for api in stacks.flatMap(\.apis) where api.kind == .rest && !covered.contains(api.id) {
-      // The search saves most APIs a second import.
-      guard api.document.root.text().contains("\"apiKey\"") else { continue }
-      guard DevProject.needsKey(DefinitionFile.imported(api.document, .rest, .ignore).definition) else { continue }
+      guard DevProject.needsKey(definitions[api.id]) else { continue }
       apisWithoutPlan.append(api.id)
       notices.append("warning: \(Shown.text(api.logicalID)) needs a usage plan for its API keys, so `dev` adds one; add yours to deploy")
     }
@@ -197,6 +200,7 @@ struct DevProject {
     notices = loaded.findings.compactMap(DevProject.notice)
     let flavour: APISettings.Flavour? = options.flavour.flatMap(APISettings.Flavour.init)
     let definition: APIDefinition? = DefinitionFile.imported(loaded.document, bytes: [], flavour, .ignore).imported.definition
+    definitions["dev"] = definition
     let isHTTP: Bool = definition?.kind == .http
     if DevProject.needsKey(definition) { apisWithoutPlan.append("dev") }
     let stage = JSONMember(options.stage ?? (isHTTP ? "$default" : "dev"), ["variables": JSONValue(texts: options.variables)])

@@ -89,7 +89,7 @@ final class DevSession: DevelopmentSession {
       stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage }, notices: project?.notices ?? [],
       mistakes: project?.mistakes ?? [:],
       basePaths: basePaths.count == 1 ? basePaths[0] : [:], addressParameters: reader.stacks.flatMap(\.addressParameters),
-      reworded: options.rewording)
+      definitions: project?.definitions ?? [:], reworded: options.rewording)
     return Snapshot(
       application: DevApplication(
         snapshot.application, gate: gate, watcher: watcher, log: output, tokens: tokens, lambda: lambda, advice: advice),

@@ -20,6 +20,8 @@ struct RefusalAdvice: Sendable {
   /// By stage: the base path at which its custom domain has it.
   let basePaths: [String: String]
   let addressParameters: [String]
+  /// As `DevProject.definitions`.
+  let definitions: [String: APIDefinition]
   let reworded: @Sendable (String) -> String
 
   /// The arguments of `tidegate token` for each token that these routes need.
@@ -111,7 +113,7 @@ struct RefusalAdvice: Sendable {
     return value.map { "; for `tidegate token`, \($0) will do" } ?? ""
   }
 
-  /// Nil for a success, and for an integration's own 4xx.
+  /// Nil for a success, and for an integration's own 4xx, unless an AWS service refused the route's call.
   /// - Parameter route: the name of the matched route.
   /// - Parameter hints: those that were just printed. Their steps are not repeated.
   /// - Parameter recentHints: they count if they are about the same error.
@@ -119,7 +121,11 @@ struct RefusalAdvice: Sendable {
     let message: String = RefusalAdvice.message(in: exchange.failureSummary)
     let hints: String = given.isEmpty && !message.isEmpty ? recentHints.last { $0.contains(message + "; ") } ?? "" : given
     let first: String = String(exchange.path.text.dropFirst().prefix { $0 != "/" })
-    let usual: String? = cause(of: exchange, firstSegment: first, route: route, hints: hints)
+    let integration: IntegrationAdvice? = IntegrationAdvice(exchange, definitions: definitions)
+    let usual: String? =
+      integration?.configurationStep.map { "\(exchange.failureSummary): \($0)" }
+      ?? cause(of: exchange, firstSegment: first, route: route, hints: hints)
+    if let refusal = integration?.serviceRefusal { return usual.map { "\($0); also, \(refusal)" } ?? refusal }
     guard let base = basePaths[first], exchange.pointee.route >= 0, [400, 404, 500, 502].contains(exchange.pointee.status) else {
       return usual
     }
