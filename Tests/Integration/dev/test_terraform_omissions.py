@@ -7,7 +7,7 @@ from unittest import mock
 
 from support.harness import ROOT
 from support.registries import wheel
-from support.serverless import command
+from support.serverless import command, write
 from test_terraform_projects import VECTORS, TerraformCase, handler
 
 MODULE = """
@@ -119,6 +119,18 @@ class TerraformOmissions(TerraformCase):
         self.assert_body(dev, "default")
         self.assertIn("has no value for `filename` or `s3_key`", dev.process.output)
         self.assertIn("--value terraform:var-file=prod.tfvars", dev.process.output)
+
+    def test_a_file_beside_a_generated_handler_requires_other_generated_files(self) -> None:
+        generated = {"index.js": "exports.handler = async () => require('./parts/own');", "a.js": "exports.id = 'a';", "parts/b.json": "1"}
+        main = MODULE + 'data "archive_file" "app" {\nsource_dir = "src"\noutput_path = "app.zip"\n}\n'
+        for index, (name, content) in enumerate(generated.items()):
+            main += f'resource "local_file" "file{index}" {{\nfilename = "src/{name}"\ncontent = "{content}"\n}}\n'
+        own = "module.exports = {statusCode: 200, body: require('../a').id + require('./b') + require('./c')};"
+        dev = self.serve({"main.tf": main, "terraform.tfvars": 'language = "nodejs20.x"\nentry = "index.handler"\nsize = 128',
+                          "src/parts/own.js": own, "src/parts/c.json": "2"})
+        self.assert_body(dev, "a12")
+        write(self.folder, {"src/parts/own.js": own.replace("./b", "./c")})
+        self.assert_body(dev, "a22")
 
     def test_the_step_for_the_units_of_terragrunt_works(self) -> None:
         done = command("dev", folder=self.project(UNITS), environment=self.environment)

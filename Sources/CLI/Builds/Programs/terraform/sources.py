@@ -171,17 +171,25 @@ class Sources:
 
     def with_generated(self, folder: Path, function: Resource) -> Path:
         """If a local_file would write the absent handler, a private folder has the generated files and links to the others."""
-        generated = {file.name: each for file, each in self.generated.items() if file.parent == folder and not file.exists()}
-        if generated.keys().isdisjoint(self.handler_files(function)):
+        generated = {file.relative_to(folder): each for file, each in self.generated.items()
+                     if folder in file.parents and not file.exists()}
+        if generated.keys().isdisjoint(map(Path, self.handler_files(function))):
             return folder
         joined = Path(tempfile.mkdtemp(prefix="code-", dir=self.project.output))
         self.project.inputs.add(str(folder))
-        for name, resource in generated.items():
-            (joined / name).write_text(str(resource["content"]), encoding="utf-8")
-            self.used.add(resource.address)
-        for entry in folder.glob("*"):
-            if entry.name not in (*generated, ".git", ".terraform"):
-                (joined / entry.name).symlink_to(entry)
+        self.used.update(each.address for each in generated.values())
+        contents = {name: str(each["content"]).encode() for name, each in generated.items()}
+        if len(generated) > 1 and function["runtime"].startswith("nodejs"):
+            # Node.js looks for a module's imports beside the target of its link, where no generated file is.
+            contents |= {file.relative_to(folder): file.read_bytes() for file in self.project.files
+                         if folder in file.parents and file.suffix in SUFFIXES["nodejs"] and file.is_file()}
+        for name, content in contents.items():
+            (joined / name).parent.mkdir(parents=True, exist_ok=True)
+            (joined / name).write_bytes(content)
+        for parent in {parent for name in contents for parent in name.parents}:
+            for entry in (folder / parent).glob("*"):
+                if entry.name not in (".git", ".terraform") and not (link := joined / parent / entry.name).exists():
+                    link.symlink_to(entry)
         return joined
 
     def of_module(self, package: Resource, owner: Resource) -> Path:
