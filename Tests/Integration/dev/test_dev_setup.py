@@ -63,7 +63,10 @@ class InferredKeys(Case):
         self.assertEqual(self.probe(query % f"{key}('time').eq(2) & {key}('user').begins_with('b')"), 0)
         self.assertEqual(self.probe(query % f"{key}('user').eq('a'), ConsistentRead=True"), 2)
         dev.wait_for("gets its key from the query (time, user)")
+        self.probe(query % f"{key}('time').eq('2')", 500)
+        dev.wait_for("a query of the index by-time gives time the type S, but the table orders has it as N")
         self.assertIn("ResourceNotFound", self.probe("table('notes').put_item(Item={'user': 'a', 'time': 1})", 500))
+        self.assertNotIn("and no index", dev.process.output)
         # The only spare key could be that of `notes`.
         visit = "table('visits').put_item(Item={'day': 1, 'page': 'a'})"
         self.probe(visit, 500)

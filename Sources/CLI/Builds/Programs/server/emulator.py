@@ -238,6 +238,8 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tu
     # GetParameters succeeds, and lists those that are absent.
     if invalid := re.search(rb'"InvalidParameters": ?\["([\w./-]+)', response):
         found = "parameter", invalid[1].decode()
+    if b"does not match schema type" in response:
+        return "", tables.mistyped_key(request)
     if not found:
         return "", tables.omitted_key(request) if b"does not match the schema" in response else ""
     kind, address = found

@@ -323,6 +323,19 @@ def omitted_key(body: bytes) -> str:
     return ""
 
 
+def mistyped_key(body: bytes) -> str:
+    """The obstacle for a query of an inferred index, which the table's description lacks, with a value of the wrong type."""
+    with contextlib.suppress(LookupError, TypeError, ValueError, AttributeError):
+        request = json.loads(body)
+        table = dynamodb._tables[request["TableName"]]
+        types = {each["AttributeName"]: each["AttributeType"] for each in table["AttributeDefinitions"]}
+        for name, kind in queried_key(request).items():
+            if table.get(INFERRED) and types.get(name, kind) != kind:
+                return (f"a query of the index {request['IndexName']} gives {name} the type {kind}, but the table {request['TableName']} "
+                        f"has it as {types[name]}; convert the value in the code")
+    return ""
+
+
 def with_inferred_table(action: Callable[[Request], Any], empty: Request | None) -> Callable[[Request], Any]:
     """`empty` is the result of a read before the first write."""
     def serve(request: Request) -> Any:
