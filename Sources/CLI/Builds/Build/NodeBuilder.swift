@@ -94,18 +94,21 @@ struct NodeBuilder {
   func sdk(besides modules: [String]) throws -> [String] {
     let hasVersion2: Bool = Int(recipe.runtime.dropFirst("nodejs".count).prefix(while: \.isNumber)).map { $0 <= 16 } ?? false
     let code: [String] = [recipe.code?.path].compactMap { $0 }
+    let sources: [String] = code + recipe.layers.map(\.path)
+    // A production build leaves zip files as they are. They use the SDK of the node.
+    let zips: [ZippedNodeCode] = context.isProduction ? [] : sources.compactMap { ZippedNodeCode.read($0, builder: self) }
     let searched: [String] =
       modules + recipe.layers.map { $0.path + "/nodejs/node_modules" }
-      + code.flatMap { context.isProduction ? [$0 + "/node_modules"] : NodePackage.searchPath(from: $0) }
+      + code.flatMap { context.isProduction || BuildFiles.isFile($0) ? [$0 + "/node_modules"] : NodePackage.searchPath(from: $0) }
     let named: [String] =
-      (code + recipe.layers.map(\.path)).flatMap(sdkPackages(below:)) + NodeBuilder.sdkPackages(in: recipe.inlineCode ?? "")
-    let absent: [String] = Set(named).sorted().filter { name in
+      sources.flatMap(sdkPackages(below:)) + zips.flatMap(\.sdkImports) + NodeBuilder.sdkPackages(in: recipe.inlineCode ?? "")
+    let absent: [String] = Set(named).subtracting(zips.flatMap(\.packages)).sorted().filter { name in
       (name == "aws-sdk") == hasVersion2 && !searched.contains { BuildFiles.exists("\($0)/\(name)") }
     }
     return absent.isEmpty ? [] : try context.tolerating { [try install(absent.map { $0 + (hasVersion2 ? "@2" : "@3") })] } ?? []
   }
 
-  private func sdkPackages(below folder: String) -> [String] {
+  func sdkPackages(below folder: String) -> [String] {
     context.once(["sdk", folder]) {
       let files: [String] = ((try? BuildFiles.list(folder, skipping: BuildContext.generatedNames))?.entries ?? []).map(\.path)
       return files.filter { NodeBuilder.sourceSuffixes.contains(where: $0.hasSuffix) }.flatMap {

@@ -51,9 +51,13 @@ struct ProjectStack {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
   }
 
-  /// Tells the hints in a function that it runs without one of its layers.
-  func layerVariables(of logicalID: String) -> [String: String] {
-    definition.findings.contains { $0.topic == .absentLayer(function: logicalID) } ? ["TIDEGATE_LACKS_LAYER": "1"] : [:]
+  /// Tells the hints in a function that it runs without one of its layers, or from a zip file.
+  func hintVariables(of logicalID: String) -> [String: String] {
+    var variables: [String: String] = [:]
+    if definition.findings.contains(where: { $0.topic == .absentLayer(function: logicalID) }) { variables["TIDEGATE_LACKS_LAYER"] = "1" }
+    let code: String = settings.functions[logicalID]?.code ?? definition.recipes.first { $0.logicalID == logicalID }?.code?.path ?? ""
+    if code.hasSuffix(".zip"), BuildFiles.exists(code) { variables["TIDEGATE_ZIP"] = BuildFiles.shown(BuildFiles.absolute(code)) }
+    return variables
   }
 
   /// The end of the warning about a value such as `file(env.yml):dev`. Empty unless that file is absent.

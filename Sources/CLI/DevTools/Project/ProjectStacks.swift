@@ -372,7 +372,7 @@ final class ProjectStacks {
       }
       function.environment.merge(changes) { $1 }
       changes.merge(aws?.environment(for: function) ?? RedirectHooks.hintVariables(in: RedirectHooks.folder(of: options))) { $1 }
-      stack.settings.values[key] = JSONValue(texts: changes.merging(stack.layerVariables(of: entry.logicalID)) { $1 }).text()
+      stack.settings.values[key] = JSONValue(texts: changes.merging(stack.hintVariables(of: entry.logicalID)) { $1 }).text()
     }
     warnings += local.warnings(for: "functions")
     try stack.expand()

@@ -67,16 +67,25 @@ function ownFrame(error) {
   }).find(({ file }) => isOwn(file));
 }
 
-/** The step for a missing package that the manifest nearest to `file` lists. @type {(text: string, file: string) => string | undefined} */
+/** The step for a missing package of a zip file or the nearest manifest. @type {(text: string, file: string) => string | undefined} */
 function importStep(text, file) {
   const name = /Cannot find (?:module|package) '((?:@[^/']+\/)?\w[^/']*)/.exec(text)?.[1];
   const folders = (name && require('module').createRequire(file).resolve.paths(name)) || [];
   const manifest = folders.map((each) => path.join(each, '../package.json')).find(fs.existsSync);
-  if (!manifest || folders.some((each) => fs.existsSync(`${each}/${name}`))) return undefined;
+  if (!name || folders.some((each) => fs.existsSync(`${each}/${name}`))) return undefined;
+  const isSDK = /^@?aws-sdk(\/|$)/.test(name);
+  const { TIDEGATE_ZIP: zip, _HANDLER: handler } = process.env;
+  if (zip && !handler.split(/[./]/).includes(name)) {
+    const step = `pack ${name} into ${zip} or a layer, because a zip file's package.json is not installed`;
+    return isSDK ? `if a warning above says that it could not be installed, correct that and start again; otherwise ${step}` : step;
+  }
+  if (!manifest) return undefined;
   const { dependencies, devDependencies } = require(manifest);
-  if (dependencies?.[name]) return `${shortPath(manifest)} lists it, so correct the failed installation above and start again`;
+  if (dependencies?.[name]) {
+    return `${shortPath(manifest)} lists it; if its installation failed above, correct that and start again, or else run \`npm install\``;
+  }
   // Lambda has the SDK, so that belongs in devDependencies.
-  if (/^@?aws-sdk(\/|$)/.test(name)) return undefined;
+  if (isSDK) return undefined;
   return devDependencies?.[name] && `move ${name} from devDependencies to dependencies in ${shortPath(manifest)}`;
 }
 

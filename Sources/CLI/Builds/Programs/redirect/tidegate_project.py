@@ -166,7 +166,11 @@ def module_advice(name: str, code: str) -> str:
     step = uncommitted(name.replace(".", "/") + ".py")
     if step or "." in name:
         return step
-    lines = lines_of(ROOT + "requirements.txt")
+    archive = os.environ.get("TIDEGATE_ZIP")
+    if archive and "TIDEGATE_LACKS_LAYER" not in os.environ and not holders(name, ROOT) and not unprefixed_import(name, code):
+        command = f"uv pip install --python {sys.version_info[0]}.{sys.version_info[1]} --target . PACKAGE"
+        return f"pack {name} into {archive} or a layer, because a zip file's requirements are not installed; `{command}` gets a package"
+    lines = [] if archive else lines_of(ROOT + "requirements.txt")
     listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
     if name.lower() in [each.replace("-", "_") for each in listed]:
         # The shell's own pip would install for another version of Python.
