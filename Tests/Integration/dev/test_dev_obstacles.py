@@ -60,6 +60,14 @@ class Obstacles(BuildCase):
         write(self.folder, {"libs/prices/net.py": "WORD = 'edited'"})
         self.assert_body(dev, "edited")
 
+    def test_slips_in_external_folders_leave_the_service_as_it_is(self) -> None:
+        settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["..", "../absent"]}}}
+        code = "def handler(*_): return {'statusCode': 200, 'body': '%s'}"
+        dev = self.serve({"api/serverless.yml": service() | settings, "api/index.py": code % "own", "index.py": code % "other"})
+        self.assert_body(dev, "own")
+        for reason in ("it contains the service", "it does not exist"):
+            self.assertIn("left out: " + reason, dev.process.output)
+
     def test_steps_come_from_the_state_of_the_failed_code(self) -> None:
         dev = self.serve({"src/index.py": MISTAKES, "lib/common.py": "", "template.yaml": template(
             Hello=python("/{case}", kind="Api", Timeout=60, Environment={"Variables": {"PORT": "none"}}),

@@ -1,4 +1,4 @@
-// Reproduces the copies and installations of Python code that a Serverless plug-in or a bundling command of the CDK would make.
+// Reproduces the copies and installations that Programs/cdk/cdk.cjs has read from the bundling command of Python code.
 import CloudFormation
 import Foundation
 import Runtime
@@ -39,10 +39,8 @@ struct BundledSource {
 
   private func assembled() throws -> String? {
     guard let text = source.property("Copies")?.text() else { return nil }
-    let copies: [Copy] = try JSONDecoder().decode([Copy].self, from: Data(text.utf8)).map {
-      Copy(source: BuildFiles.absolute($0.source, in: source.path), target: $0.target)
-    }
-    return try context.result(of: ["bundle", text] + copies.map(\.source), inputs: copies.map(\.source)) { output in
+    let copies: [Copy] = try JSONDecoder().decode([Copy].self, from: Data(text.utf8))
+    return try context.result(of: ["bundle", text], inputs: copies.map(\.source)) { output in
       // A later copy overwrites an earlier one.
       var origins: [String: String] = [:]
       for copy in copies {

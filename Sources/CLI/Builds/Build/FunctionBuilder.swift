@@ -93,9 +93,11 @@ struct FunctionBuilder {
     }
     try replacePublicLayers(in: &built)
     if isNode, built.handler == nil { built.packages += try node.sdk(besides: built.packages) }
+    let external: [String] = recipe.code.map(ExternalFolders(context: context).packages) ?? []
+    built.packages += external
     if isPython, !context.isProduction { built.packages += try packagesListedElsewhere(for: built) }
     if isPython { built.packages = try RequirementsRepair(context: context).reconcile(built.packages, install: python.install) }
-    if isPython { try python.selectInterpreter(hasPackages: !built.packages.isEmpty) }
+    if isPython { try python.selectInterpreter(hasPackages: built.packages != external) }
     let edited: [String] = built.packages.filter {
       !$0.hasPrefix(context.cache.folder + "/") && !["node_modules", "site-packages"].contains(BuildFiles.name($0))
     }

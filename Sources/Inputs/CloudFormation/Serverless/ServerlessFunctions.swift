@@ -113,10 +113,7 @@ struct ServerlessFunctions {
   /// serverless-package-external links these into the service's folder, which a function with a `module` does not get.
   private func externalFolders(of function: Node) -> Node {
     guard service.plugins.has("package-external"), function["module"].isNull else { return .null }
-    let copies: [Node] = custom["packageExternal"]["external"].items.compactMap { entry -> Node? in
-      entry.knownText?.split(separator: "/").last.map { Node(members: [("source", entry), ("target", Node(String($0)))]) }
-    }
-    return Node(copies)
+    return Node(custom["packageExternal"]["external"].items.filter { $0.knownText != nil })
   }
 
   /// What the plug-ins would build, as the `Metadata` that the builders read.
@@ -134,7 +131,7 @@ struct ServerlessFunctions {
         "WSGIApplication": isWSGI ? inModule : .null, "TextMimeTypes": custom["wsgi"]["textMimeTypes"],
         "RequirementsFile": custom["pythonRequirements"]["fileName"], "PackageFolders": Node(custom["pythonRequirements"]["vendor"].items),
         "PreferredManifest": preferred, "ZipsPackages": custom["pythonRequirements"]["zip"],
-        "HasWSGIAdapter": service.plugins.has("wsgi") && !isWSGI ? "true" : .null, "Copies": externalFolders(of: function),
+        "HasWSGIAdapter": service.plugins.has("wsgi") && !isWSGI ? "true" : .null, "ExternalFolders": externalFolders(of: function),
       ]
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }

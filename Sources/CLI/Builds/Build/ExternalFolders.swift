@@ -1,0 +1,39 @@
+// Gives Python functions under `dev` the folders and files that serverless-package-external would link into their service.
+import CloudFormation
+import Functions
+import Runtime
+
+struct ExternalFolders {
+  let context: BuildContext
+
+  /// For each entry that the service's folder lacks, a folder with a copy of it.
+  func packages(for code: BuildRecipe.Source) -> [String] {
+    guard !context.isProduction else { return [] }
+    return (code.property("ExternalFolders")?.arrayValue ?? []).compactMap(\.stringValue).compactMap { entry in
+      do {
+        return try copy(BuildFiles.absolute(entry, in: code.path), for: code.path)
+      } catch {
+        context.note("warning: \(Shown.text(entry)) of custom.packageExternal.external is left out: \(error)")
+        return nil
+      }
+    }
+  }
+
+  private func copy(_ path: String, for service: String) throws -> String? {
+    guard path != "/", !(service + "/").hasPrefix(path + "/") else {
+      throw FunctionError("it contains the service itself; list the folders that the code imports")
+    }
+    let name: String = BuildFiles.name(path)
+    guard !BuildFiles.exists("\(service)/\(name)") else { return nil }
+    context.inputs.insert(path)
+    guard BuildFiles.exists(path) else { throw FunctionError("it does not exist; correct the path, which starts in the service's folder") }
+    return try context.result(of: ["external", path], inputs: [path]) { output in
+      if BuildFiles.isFolder(path) {
+        try BuildFiles.copySource(path, to: "\(output)/\(name)", skipping: BuildContext.generatedNames)
+      } else {
+        try BuildFiles.link("\(output)/\(name)", to: path)
+      }
+      return []
+    }
+  }
+}
