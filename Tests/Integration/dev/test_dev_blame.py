@@ -127,6 +127,11 @@ def token(event):
     raise ValueError("Not enough segments")
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event)
+def reordered(event):
+    import elder
+    elder.close(1, stream=2)
+def unlisted(event):
+    __import__("boto3").client("dynamodb", "eu-north-1").list_tables(ExclusiveStartTableName="users")["TableNames"][0]
 """
 ELDER: str = """import wire
 def send(): wire.Link().proxies
@@ -137,6 +142,8 @@ STEPS: dict[str, str] = {
     "mismatch": "elder 1.0 probably does not fit wire 2.0; require elder>1.0",
     "wrong_object": "this arose in close() of elder",
     "library": "parse() of elder needs bytes; first convert `options['boundary']`",
+    "reordered": "another release than elder 1.0",
+    "unlisted": "create-table --table-name NAME --billing-mode PAY_PER_REQUEST",
     "own": "remove .decode()",
     "bodiless": "this GET request has no body",
     "whole": "taken; because len() at index.py:22 counts the fields",

@@ -139,9 +139,15 @@ def signature_step(function: "Any", error: BaseException) -> str:
         return f"make the call's arguments agree with {quoted(code.co_filename, start)}"
     parameters = [each.replace(annotation=each.empty, default=each.empty if each.default is each.empty else ...)
                   for each in inspect.signature(function).parameters.values() if each.name not in ("self", "cls")]
-    step = f"make the call's arguments agree with {function.__qualname__}{inspect.Signature(parameters)}".replace("Ellipsis", "...")[:300]
+    step = f"make the call's arguments agree with {function.__qualname__}{inspect.Signature(parameters)}".replace("Ellipsis", "...")
+    if len(step) > 300:
+        step = step[:300].rpartition(", ")[0] + ", ...)"
     owner, version = project.release(code.co_filename)
-    return step + (", or " + project.other_release(owner, version) if owner and "unexpected keyword" in str(error) else "")
+    if not owner:
+        return step
+    if "unexpected keyword" in str(error):
+        return f"{step}, or {project.other_release(owner, version)}"
+    return f"{step}; if the code was written for another release than {owner} {version}, require that one"
 
 
 def builtin_step(error: BaseException, file: str, node: "Any", scope: "dict[str, Any]") -> str:

@@ -329,6 +329,9 @@ def record_response(receiver: "Any", result: "Any") -> None:
             if s3 and status == 404:
                 command = "aws s3 mb s3://{0}; aws s3 cp FILE s3://{0}/KEY".format(s3[1] or "BUCKET")
                 step = f"because the local server has no object at that URL, upload it with --setup '{command}', or pass --aws"
+            elif host.startswith("cognito-idp.") and status in (400, 404):
+                step = (f"because the local server responded with {status} for Cognito, check that the pool's id is listed at the start "
+                        "(--resources adds pools), and fetch its keys during a request; or pass --aws")
     # A package's thread, such as that of a download, works for the main thread.
     frame = own_frame(sys._getframe()) or own_frame(sys._current_frames().get(MAIN_THREAD))
     if frame:

@@ -83,7 +83,9 @@ def watch_tool() -> None:
         with contextlib.suppress(Exception):
             print("next step:", importlib.import_module("tidegate_evidence").tool_step(arguments[1]), file=sys.stderr)
 
-    importlib.import_module("tidegate_inputs").watch_variables()
+    inputs = importlib.import_module("tidegate_inputs")
+    inputs.watch_variables()
+    inputs.watch_connections()
     sys.excepthook = report
     _thread.start_new_thread(wait, (_thread.get_ident(),))
 

@@ -126,6 +126,10 @@ def creation_step(service: "Any", listing: str, request: "dict[str, Any]") -> st
         shape = service.operation_model(name).input_shape
         required = [each for each in shape.members if each in shape.required_members or each in request]
         command = spell(name, "-") + "".join(f" --{spell(each, '-')} VALUE" for each in required)
+    if (service.service_name, listing) == ("dynamodb", "ListTables"):
+        # The model calls the billing mode optional, but the call fails without it or a throughput.
+        command = ("create-table --table-name NAME --billing-mode PAY_PER_REQUEST --key-schema AttributeName=KEY,KeyType=HASH "
+                   "--attribute-definitions AttributeName=KEY,AttributeType=S")
     group = "s3api" if service.service_name == "s3" else service.service_name
     return f"create what the code looks for with --setup 'aws {group} {command}'"
 
