@@ -118,15 +118,28 @@ class Clones(BuildCase):
             self.assertEqual(get(dev.port + 1, "/", host="localhost").body, b"orders")
 
     def test_the_cdk_finds_the_name_of_a_secret_in_its_arn(self) -> None:
-        parts = {"Fn::Split": ["-", {"Fn::Select": [6, {"Fn::Split": [":", {"Ref": "Login"}]}]}]}
+        parts = {"Fn::Split": ["-", {"Fn::Select": [6, {"Fn::Split": [":", {"Ref": "Login0D193C99"}]}]}]}
         name = {"Fn::Join": ["-", [{"Fn::Select": [index, parts]} for index in (0, 1)]]}
         secret = {"Type": "AWS::SecretsManager::Secret", "Properties": {"SecretString": "sesame"}}
         code = ("import boto3, os\ndef handler(*_): return {'statusCode': 200, "
                 "'body': boto3.client('secretsmanager').get_secret_value(SecretId=os.environ['NAME'])['SecretString']}")
-        stack = template(Login=secret, Other=secret, Hello=python(Timeout=60, Environment={"Variables": {"NAME": name}}))
+        stack = template(Login0D193C99=secret, Other=secret, Hello=python(Timeout=60, Environment={"Variables": {"NAME": name}}))
         dev = self.serve({"my-shop.json": stack, "src/index.py": code})
         self.assert_body(dev, "sesame")
-        self.assertIn("my-shop-Other", dev.process.output)
+        self.assertIn("my-shop-Login0D193C99", dev.process.output)
+        stack["Resources"]["Second1A2B3C4D"] = secret
+        dev = self.serve({"my-shop.json": stack, "src/index.py": code})
+        self.assertEqual(dev.get("/hello").status, 500)
+        dev.wait_for("can mean my-shop-Login0D193C99 or my-shop-Second1A2B3C4D")
+
+    def test_a_failure_of_the_tool_is_traced_to_a_response_of_the_local_aws_server(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "aws_cdk", "2.0")
+        keys = "https://cognito-idp.us-east-1.amazonaws.com/us-east-1_absent/.well-known/jwks.json"
+        error = self.failure({"cdk.json": {"app": "python app.py"}, "requirements.txt": "aws-cdk==2.0",
+                              "app.py": f"import os, urllib.request\nos.environ['TIDEGATE_AWS_REDIRECT']\n"
+                                        f"urllib.request.urlopen({keys!r})"})
+        self.assertIn("fetch its keys during a request", error.splitlines()[-1])
 
     def test_the_banner_of_jsii_is_left_out(self) -> None:
         error = self.failure({"cdk.json": {"app": "node jsii-runtime.js"},

@@ -63,18 +63,6 @@ public struct DataResource: Equatable {
     ]
   }
 
-  /// CloudFormation names a secret `ID-RANDOM`, and the CDK's `secretName` takes those two parts from the ARN.
-  /// Only a secret that is read so gets such a name. The others keep theirs, under which their values are stored.
-  public mutating func fitSecretName(toTemplates files: [String]) {
-    guard type == "SecretsManager::Secret", name == generatedName, generatedName.count(where: { $0 == "-" }) != 1 else { return }
-    let split: String = #""Fn::Split":["-",{"Fn::Select":[6,{"Fn::Split":[":",{"#
-    let uses: [String] = files.compactMap { try? BuildFiles.document($0).text() }.flatMap { $0.components(separatedBy: split).dropFirst() }
-    // The name of an export contains the logical id too.
-    guard uses.contains(where: { use in use.prefix(while: { $0 != "}" }).contains(logicalID) }) else { return }
-    name = logicalID + "-" + String(StableHash.hash(stack), radix: 36)
-    properties = properties.setting("Name", name.map(JSONValue.string))
-  }
-
   private var generatedName: String {
     let full: String = "\(stack)-\(logicalID)".split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
     var name: String = full.count <= 56 ? full : full.prefix(43) + String(StableHash.hash(full), radix: 36)

@@ -284,9 +284,9 @@ final class ProjectStacks {
     for var entry in stack.inventory.resources where entry.functionName == nil {
       if !hasAllSources, let source = NamedResource(sourceOf: entry), !UndeclaredResources.isDeclared(source, in: stacks) { continue }
       entry.properties = localized(local.filling(entry.properties))
-      let givenName: String? = options.project.values[entry.logicalID]
-      guard var resource = DataResource(entry, stack: stack.settings.name, givenName: givenName) else { continue }
-      resource.fitSecretName(toTemplates: stacks.map(\.settings.template))
+      guard var resource = DataResource(entry, stack: stack.settings.name, givenName: options.project.values[entry.logicalID]) else {
+        continue
+      }
       resource.mistakes = stack.inventory.mistakes
       let outcome: LocalResources.Outcome = resources.apply(resource)
       outcomes.append(outcome)

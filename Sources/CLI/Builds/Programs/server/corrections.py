@@ -129,6 +129,21 @@ def generate_secret(original: Function, properties: Document) -> Any:
     return json.dumps(json.loads(template) | {rules["GenerateStringKey"]: password}) if template else password
 
 
+@replaces(secretsmanager, "_resolve")
+def find_secret_by_cdk_name(original: Function, address: str | None, **options: bool) -> Any:
+    """CloudFormation names a secret ID-RANDOM, so the CDK's `secretName` keeps two parts of the ARN's end. Local names can have more."""
+    found = original(address, **options)
+    if found[1] or not address or address.count("-") != 1:
+        return found
+    # A generated name ends with the hash of the CDK's logical id, or was shortened with a hash of its own.
+    names = [name for name, secret in secretsmanager._secrets.items()
+             if re.fullmatch(r".*[0-9A-F]{8}|.{43}[0-9a-z]{10,13}", name) and f":secret:{address}-" in secret["ARN"] + "-"]
+    if len(names) > 1:
+        warn(f"if {address} is the CDK's `secretName`, it can mean {' or '.join(sorted(names))}; "
+             "give the code `secretArn` instead, or pass the whole name with --env")
+    return original(names[0], **options) if len(names) == 1 else found
+
+
 def checked(response: tuple[int, object, bytes]) -> bytes:
     if response[0] != 200:
         raise ValueError(response[2].decode())
