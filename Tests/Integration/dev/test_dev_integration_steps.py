@@ -18,13 +18,13 @@ CASES = {
     "/util": (route("dynamodb:PutItem", sub('## $util.old()\n{"TableName": "${Table}", "Item": {"id": {"S": "$util.autoId()"}}}')), 200,
               "application/json request template of GET /util; API Gateway has no $util.autoId,"),
     "/json": (route("sns:Publish", '#set($a = 1)\n{"Message": "a"}'), 200, "GET /json, which is JSON, but that service reads a form"),
-    "/none": (route("dynamodb:Scan", SCAN, responses={}), 500, "the route has no integration response"),
-    "/other": (route("dynamodb:Scan", SCAN, responses={"4..": OK}), 500, "no integration response matches the status 200"),
+    "/none": (route("dynamodb:Scan", SCAN, responses={}), 500, "no integration response matches the status 200"),
+    "/other": (route("dynamodb:Scan", "{}", responses={"2..": OK}), 500, "no integration response matches the status 400"),
     "/header": (route("dynamodb:Scan", SCAN, requestParameters={"integration.request.header.X-Amzn-Trace-Id": "'close'"}), 500,
                 "forbids a mapping to the header X-Amzn-Trace-Id"),
     "/binary": (route("dynamodb:Scan", SCAN, responses={"default": OK | {"contentHandling": "CONVERT_TO_BINARY"}}), 500,
-                "check that the response is Base64"),
-    "/mock": (route("dynamodb:Scan", "{}", type="mock"), 500, "check that the mock has a request template"),
+                "the response is not Base64"),
+    "/mock": (route("dynamodb:Scan", "{}", type="mock"), 500, "the mock got no status"),
 }
 
 
@@ -35,5 +35,7 @@ class IntegrationSteps(Case):
         dev = self.serve({"template.yaml": template(Table=TABLE, Api=resource("Serverless::Api", StageName="v1", DefinitionBody=document))})
         for path, (_, status, step) in CASES.items():
             with self.subTest(path):
-                self.assertEqual(dev.get("/v1" + path).status, status)
+                response = dev.get("/v1" + path)
+                self.assertEqual(response.status, status)
+                self.assertNotIn(step.encode(), response.body)
                 dev.wait_for(step)

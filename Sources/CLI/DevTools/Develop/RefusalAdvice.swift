@@ -122,9 +122,7 @@ struct RefusalAdvice: Sendable {
     let hints: String = given.isEmpty && !message.isEmpty ? recentHints.last { $0.contains(message + "; ") } ?? "" : given
     let first: String = String(exchange.path.text.dropFirst().prefix { $0 != "/" })
     let integration: IntegrationAdvice? = IntegrationAdvice(exchange, definitions: definitions)
-    let usual: String? =
-      integration?.configurationStep.map { "\(exchange.failureSummary): \($0)" }
-      ?? cause(of: exchange, firstSegment: first, route: route, hints: hints)
+    let usual: String? = cause(of: exchange, firstSegment: first, route: route, hints: hints)
     if let refusal = integration?.serviceRefusal { return usual.map { "\($0); also, \(refusal)" } ?? refusal }
     guard let base = basePaths[first], exchange.pointee.route >= 0, [400, 404, 500, 502].contains(exchange.pointee.status) else {
       return usual
@@ -147,6 +145,7 @@ struct RefusalAdvice: Sendable {
   }
 
   private func cause(of exchange: ExchangeRef, firstSegment first: String, route: String, hints: String) -> String? {
+    if exchange.gatewayError?.error.namesRemedy == true { return TerminalText.singleLine(exchange.failureSummary) }
     if exchange.pointee.status >= 500, exchange.pointee.status != 501, case let cause = exchange.failureSummary, !cause.isEmpty {
       let step: String =
         FailureAdvice.text(for: cause) ?? RefusalAdvice.step(after: exchange.gatewayError?.error.type ?? .integrationFailure)

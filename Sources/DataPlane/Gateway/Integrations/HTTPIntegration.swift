@@ -29,7 +29,7 @@ final class HTTPIntegration: RouteIntegration {
       } != nil
     }
     // A mapping has made the head invalid or too large, or a reload has moved the upstream.
-    if !isSent { sink.fail(.error(GatewayError(.apiConfigurationError))) }
+    if !isSent { sink.fail(.error(.invalidMappedHead)) }
   }
 
   /// Sends a request that no client exchange stands behind, through the worker's current snapshot.

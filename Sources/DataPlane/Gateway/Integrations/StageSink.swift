@@ -191,7 +191,7 @@ final class StageSink: ResponseSink {
     }
     if isPassing { return fault.map { reply.fail($0) } ?? reply.finish() }
     if let fault = self.fault ?? fault { return request.fail(fault) }
-    if isTooLarge { return request.send(invocation.failed(GatewayError(.apiConfigurationError))) }
+    if isTooLarge { return request.send(invocation.failed(.responseTooLarge(bytesMax: StageSink.bodyBytesMax))) }
     if !invocation.fillsStageCache && !isWhole {
       return request.send(invocation.answer(status: status, fields: fields, body: body[...]))
     }

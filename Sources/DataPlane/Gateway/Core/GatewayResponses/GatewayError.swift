@@ -21,7 +21,7 @@ public struct GatewayError: Error, Equatable, Sendable {
   public var headers: [MessageField]
   /// Why an authorizer refused the request, for `$context.authorizer.error`.
   var authorizerError: String?
-  /// Why another check refused the request. It is for operators, never for the client.
+  /// Why another check refused the request, or a mapping failed. It is for operators, never for the client.
   var cause: String?
 
   public init(
@@ -39,7 +39,9 @@ public struct GatewayError: Error, Equatable, Sendable {
     switch failure {
     case .invalidJSON where inRequest: self.init(.default4XX, message: "Invalid JSON in request body", status: 400)
     case .invalidJSON: self.init(.default5XX, status: 500)
-    case .refusedHeader, .tooLong, .invalidStatus: self.init(.apiConfigurationError)
+    case .refusedHeader(let name): self = .refusedHeader(name)
+    case .tooLong: self = .mappedValuesTooLong
+    case .invalidStatus: self = .invalidMappedStatus
     }
   }
 }

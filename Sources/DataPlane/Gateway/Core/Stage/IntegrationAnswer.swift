@@ -100,7 +100,7 @@ extension Invocation {
         answer = try change(status, fields, body, changes)
       }
       // A client would go on waiting for the response (RFC 9110 section 15.2).
-      if answer.status < 200 { throw GatewayError(.apiConfigurationError) }
+      if answer.status < 200 { throw GatewayError.invalidMappedStatus }
       name(&answer.fields, integration.kind)
       return compressed(answer)
     } catch { return failed(error) }
@@ -121,7 +121,7 @@ extension Invocation {
     _ integration: IntegrationPlan, _ status: Int, _ fields: [MessageField], _ body: ArraySlice<UInt8>
   ) throws(GatewayError) -> StageAnswer {
     socket?.responseStatus = status
-    guard let index = integration.selector?.select(status: status) else { throw GatewayError(.apiConfigurationError) }
+    guard let index = integration.selector?.select(status: status) else { throw .unmatchedResponse(status: status) }
     let response = integration.responses[index]
     if !body.isEmpty, let codings = fields.value("Content-Encoding") {
       return try encodedAnswer(integration, response, fields, body, codings)
@@ -180,7 +180,7 @@ extension Invocation {
       // A function can return Base64 only as a JSON string.
       let isQuoted = integration.kind == .service && conversion == .decodeBase64 && body.first == 0x22 && body.last == 0x22
       guard let converted = conversion.apply(to: isQuoted ? body.dropFirst().dropLast() : body, beforeTemplate: template != nil) else {
-        throw GatewayError(.apiConfigurationError)
+        throw .failedConversion(conversion, of: "response")
       }
       rendered = converted
     }
@@ -221,7 +221,7 @@ extension Invocation {
     do throws(MappingFailure) { made = try changes.apply(scope) } catch { throw GatewayError(error, inRequest: false) }
     var changed = status
     for case .overwriteStatus(let status) in made { changed = status }
-    if changed < 200 { throw GatewayError(.apiConfigurationError) }
+    if changed < 200 { throw .invalidMappedStatus }
     return StageAnswer(status: changed, fields: made.headers(kept), body: body)
   }
 

@@ -31,7 +31,7 @@ extension Invocation {
     if let refusal = checkTarget() ?? preflightResponse ?? decodeRequestBody() ?? validateRequest() { return .answer(refusal) }
     let step = mapRequest()
     guard operation?.integration?.kind == .mock, case .send(let request) = step else { return step }
-    guard let response = request.mockResponse else { return .answer(failed(GatewayError(.apiConfigurationError))) }
+    guard let response = request.mockResponse else { return .answer(failed(.mockWithoutStatus)) }
     return .answer(answer(status: response.status, fields: [], body: []))
   }
 
@@ -196,7 +196,7 @@ extension Invocation {
       // What a validator has read as JSON is text already.
       if document == nil || conversion != .text {
         guard let converted = conversion.apply(to: body, beforeTemplate: template != nil) else {
-          throw GatewayError(.apiConfigurationError)
+          throw .failedConversion(conversion, of: "request")
         }
         body = converted
       }

@@ -37,6 +37,6 @@ enum MapRequestStep {
     invocation.streamedBodyBytes = max(request.view.contentLength, 0)
     let outcome = map(request)
     guard let mapped = invocation.mappedRequest.take() else { return outcome }
-    return proxy.adopt(mapped, for: request) ? .next : .stop(request.fail(GatewayError(.apiConfigurationError)))
+    return proxy.adopt(mapped, for: request) ? .next : .stop(request.fail(GatewayError.invalidMappedHead))
   }
 }
