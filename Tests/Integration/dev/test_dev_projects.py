@@ -90,6 +90,16 @@ class Search(unittest.TestCase):
         with Project({"a/cdk.json": {}, "a/template.yaml": saved, "b/api.yaml": application()}) as folder:
             self.assertEqual(re.findall("tidegate dev (.*)", command("dev", folder=folder).stderr), ["a/cdk.json", "b/api.yaml"])
 
+    def test_a_terraform_project_beside_the_chosen_template_is_named(self) -> None:
+        module = 'resource "aws_apigatewayv2_api" "api" {}\nresource "aws_lambda_function" "hello" {}\n'
+        with Project({"app/api.yaml": application(A="a"), "infra/main.tf": module}) as folder, Dev(folder) as dev:
+            self.assertEqual(seen(dev, "A"), ["a"])
+            self.assertEqual(dev.process.output.count("`tidegate dev infra/main.tf` uses it"), 1)
+
+    def test_a_chalice_project_in_a_skipped_folder_is_named(self) -> None:
+        with Project({"api/pyvenv.cfg": "", "api/app.py": "import chalice", "api/.chalice/config.json": {}}) as folder:
+            self.assertIn("name ./api/.chalice/config.json", command("dev", folder=folder).stderr)
+
     def test_the_error_of_the_only_template_is_shown(self):
         with Project({"app/api.yaml": "Resources:\n  A: {Type: AWS::Serverless::Function\n"}) as folder:
             self.assertRegex(command("dev", folder=folder).stderr, r"app/api.yaml:\d+")

@@ -160,6 +160,9 @@ struct ProjectSearch {
       }
       roots = [api]
     }
+    if !offersTerraform, let file = TerraformModule.onlyAPI(among: TerraformModule.roots(among: folders)) {
+      NodeCommands.complain("warning: a Terraform project with an API is skipped; `\(command) \(ExternalCommand([file]))` uses it")
+    }
     groups += roots.map { [$0] }
     // A template that cannot be read is chosen too, so that its error is shown.
     let unread: [String] = files.filter { file in
@@ -301,6 +304,7 @@ struct ProjectSearch {
     let all: [String] =
       files + files.filter { $0.hasSuffix("/.chalice") }.flatMap { path in BuildFiles.names(in: path).map { "\(path)/\($0)" } }
     for file in all {
+      if file.hasSuffix("/.chalice/config.json") { return "the search skips environments and build output; name \(Shown.text(file))" }
       let target: String = file.dropLast(BuildFiles.name(file).count + 1) + SampleFiles.target(of: "/" + BuildFiles.name(file))
       guard target != file, ProjectOptions.conventionalFiles.contains(where: { target.hasSuffix("/" + $0) }) else { continue }
       return "the project has only a sample of its settings; run `\(ExternalCommand(["cp", file, target]))`, and fill in its values"
