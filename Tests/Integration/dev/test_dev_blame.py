@@ -132,11 +132,16 @@ def reordered(event):
     elder.close(1, stream=2)
 def unlisted(event):
     __import__("boto3").client("dynamodb", "eu-north-1").list_tables(ExclusiveStartTableName="users")["TableNames"][0]
+def unset(event):
+    import elder, os
+    bucket = os.getenv("LINK_BUCKET")
+    elder.match(bucket)
 """
 ELDER: str = """import wire
 def send(): wire.Link().proxies
 def close(stream): stream.close()
 def parse(settings): settings["boundary"].decode()
+def match(text): raise TypeError("expected string or bytes-like object")  # as re does before Python 3.11
 """
 STEPS: dict[str, str] = {
     "mismatch": "elder 1.0 probably does not fit wire 2.0; require elder>1.0",
@@ -172,6 +177,7 @@ STEPS: dict[str, str] = {
     "assigned": "parse it with json.loads(text)",
     "sample": "copy env-sample to .env.dev",
     "token": "the project creates tokens at sign.py:1",
+    "unset": "--env LINK_BUCKET",
 }
 USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "users"}}
 

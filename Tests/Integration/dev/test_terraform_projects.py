@@ -314,6 +314,7 @@ class TerraformProjects(TerraformCase):
             (route % 'authorization_type = "JWT"', [], "api.tf:5: aws_apigatewayv2_route.all needs `authorizer_id`"),
             ('resource "aws_api_gateway_rest_api" "api" { polcy = "{}" }', [], "did you mean `policy`?"),
             (api % "lower(\nvar.absent)", [], "api.tf:4: Reference to undeclared input variable"),
+            (api % '"a"' + 'module "inner" {\n  source = "./plain"\n  extra = 1\n}', [], "or declare a variable of that name"),
             (api % "var.secret", [], "If secrets.tf.example declares it, copy that file to secrets.tf."),
             (FUNCTION_URL.replace("  handler ", "  handlr "), [], "api.tf:10: aws_lambda_function.hello needs `handler`"),
             (FUNCTION_URL.replace("  handler ", "  memory_size = 1\n  handler "), [],
@@ -330,7 +331,8 @@ class TerraformProjects(TerraformCase):
             (api % '"a"' + 'module "bad" { source = "./inner" }', [], "inner/main.tf:2: ")]
         for text, options, message in cases:
             with self.subTest(message):
-                folder = self.project({"api.tf": text, "inner/main.tf": "locals {\n  sum = 1 +* 2\n}", "secrets.tf.example": ""})
+                folder = self.project({"api.tf": text, "inner/main.tf": "locals {\n  sum = 1 +* 2\n}", "secrets.tf.example": "",
+                                       "plain/main.tf": "locals {}"})
                 done = command("dev", *options, folder=folder, environment=self.environment)
                 self.assertNotEqual(done.returncode, 0)
                 self.assertIn(message, done.stderr)

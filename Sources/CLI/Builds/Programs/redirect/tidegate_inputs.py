@@ -26,7 +26,8 @@ CREDENTIAL: str = r"(?i)(PASS|PASSWORD|_PWD|TOKEN|SECRET|(API|SECRET|ACCESS|PRIV
 # Variables for tests and logs, which a deployed function does without.
 SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
 # Errors that an unset variable can cause.
-ABSENCE: str = r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
+ABSENCE: str = (r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
+                r"|expected string or bytes-like object(?!, got)")
 
 # A copy of the current call's event, if that is a map.
 event_fields: "dict[str, Any]" = {}

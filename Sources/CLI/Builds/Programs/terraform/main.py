@@ -44,6 +44,8 @@ def explain(copy: Copy, error: str) -> str:
         samples = [file for ending in ("example", "sample", "template", "dist") for file in copy.project.folder.glob("*.tf." + ending)]
         for file in sorted(file for file in samples if not file.with_suffix("").exists()):
             text += f" If {shown(file)} declares it, copy that file to {shown(file.with_suffix(''))}."
+    if summary == "Unsupported argument" and re.search(r"(?m)^  on .*, in module ", error):
+        text += " Remove it from the module's call, or declare a variable of that name in the module."
     if "terraform_data" in text or '"templatestring"' in text:
         text += " This needs OpenTofu 1.7 or Terraform 1.9."
     if not (place := re.search(r"(?m)^  on (.+?) line (\d+)", error)):
