@@ -96,6 +96,10 @@ class Search(unittest.TestCase):
             self.assertEqual(seen(dev, "A"), ["a"])
             self.assertEqual(dev.process.output.count("`tidegate dev infra/main.tf` uses it"), 1)
 
+    def test_a_framework_beside_the_chosen_template_is_named(self) -> None:
+        with Project({"template.yaml": application(), "zappa_settings.json": {}}) as folder, Dev(folder) as dev:
+            self.assertIn("run `tidegate dev zappa_settings.json`", dev.process.output)
+
     def test_a_chalice_project_in_a_skipped_folder_is_named(self) -> None:
         with Project({"api/pyvenv.cfg": "", "api/app.py": "import chalice", "api/.chalice/config.json": {}}) as folder:
             self.assertIn("name ./api/.chalice/config.json", command("dev", folder=folder).stderr)
@@ -129,6 +133,18 @@ class Settings(unittest.TestCase):
             write(folder, {"samconfig.toml": 'version = 1\nname = "open\n'})
             dev.wait_for("samconfig.toml:2:")
             self.assertEqual(seen(dev, "A"), ["a"])
+
+    def test_a_refused_template_comes_with_the_warning_that_explains_it(self) -> None:
+        main = {**template(Hello=function(InlineCode=CODE, Timeout={"Ref": "Limit"})),
+                "Parameters": {"Limit": {"Type": "String", "Default": "unset"}}}
+        settings = '[develop.deploy.parameters]\nparameter_overrides = "Limit=60"\n'
+        folder = self.enterContext(Project({"template.yaml": main, "samconfig.toml": settings}))
+        done = command("dev", folder=folder)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, "--config-env: develop\n.*Timeout must be")
+        with Dev(folder, "--config-env", "develop") as dev:
+            write(folder, {"samconfig.toml": settings.replace("overrides", "overides")})
+            dev.wait_for("did you mean parameter_overrides?")
 
     def test_samconfig_names_a_file_of_variables_for_each_command(self) -> None:
         sections = {"local_" + name: {"parameters": {"env_vars": name + ".json"}} for name in ("invoke", "start_api")}

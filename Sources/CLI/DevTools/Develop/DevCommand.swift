@@ -43,7 +43,7 @@ public enum DevCommand {
       report("Serving \(ExternalCommand([options.file ?? ""] + options.siblings))")
     }
     let isSource: Bool = !options.frameworks.isEmpty || options.file?.hasPrefix("serverless.") == true
-    let others: [String] = isSource ? ProjectOptions.documentFiles : ProjectOptions.serviceFiles + ["cdk.json"]
+    let others: [String] = isSource ? ProjectOptions.documentFiles : ProjectOptions.serviceFiles + FrameworkProject.markers.map(\.name)
     if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) {
       let served: String = BuildFiles.shown(options.frameworks.first?.file ?? options.file ?? "")
       report("Serving \(served); to serve \(source) instead, run `tidegate dev \(source)`")

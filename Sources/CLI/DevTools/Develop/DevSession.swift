@@ -136,9 +136,16 @@ final class DevSession: DevelopmentSession {
     }
   }
 
+  var inputWarnings: [String] {
+    var seen: Set<String> = Set(summary)
+    let warnings: [String] = reader.stacks.flatMap(\.sam.warnings) + reader.warnings
+    return warnings.map { options.rewording("warning: " + $0) }.filter { seen.insert($0).inserted }
+  }
+
   func reportRefused(_ faults: [String]) {
     guard faults != lastFaults else { return }
     lastFaults = faults
+    for warning in inputWarnings { output.write(warning) }
     for fault in faults { output.write("error: \(addingSteps(to: fault))") }
     output.write("The edit was not applied; still serving the previous version.")
   }

@@ -55,6 +55,8 @@ public protocol DevelopmentSession: AnyObject {
   func reportServing(_ compiled: CompiledConfiguration)
   /// The errors, one on each line, so that each ends with a next step.
   func addingSteps(to faults: String) -> String
+  /// What the last reading ignored or assumed. It may explain why the project was refused.
+  var inputWarnings: [String] { get }
   func reportRefused(_ faults: [String])
 }
 

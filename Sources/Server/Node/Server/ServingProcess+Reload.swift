@@ -37,6 +37,7 @@ extension ServingProcess {
     if let kept = loadLastGood(for: attempt.faults) { return kept }
     // What another node once deployed must not keep this one from hearing of what has been deployed since.
     if case let again = load(.start, doubtsOthers: true), let good = again.loaded { return (again, good) }
+    for warning in dev?.inputWarnings ?? [] { report(warning) }
     for fault in attempt.faults { report(dev?.addingSteps(to: fault) ?? fault) }
     report("cannot start: \(attempt.faults.count) error\(attempt.faults.count == 1 ? "" : "s") in \(sourceFile)")
     return nil
