@@ -315,12 +315,15 @@ class Redirection(Case):
         self.assertIn("403", self.probe("fetch('https://other.execute-api.us-east-1.amazonaws.com/')", 500))
 
     def test_a_function_invokes_another_without_the_server(self):
-        dev = self.serve(project({"ARN": sub("${Echo.Arn}")}, Echo=python("echo")), TIDEGATE_MINISTACK_PYTHON="/absent")
+        files = project({"ARN": sub("${Echo.Arn}")}, Echo=python("echo"))
+        # Code that names another service would start the server.
+        files["src/probe.py"] = files["src/probe.py"].replace('resource("dynamodb"', "resource(name")
+        dev = self.serve(files, TIDEGATE_MINISTACK_PYTHON="/absent")
         self.assertEqual(self.probe("json.load(aws('lambda').invoke(FunctionName=env['ARN'], Payload='2')['Payload'])"), {"got": 2})
         self.assertEqual(self.probe("aws('lambda').invoke(FunctionName='Echo', InvocationType='Event')['StatusCode']"), 202)
         self.assertIn("ResourceNotFound", self.probe("aws('lambda').invoke(FunctionName='Other')", 500))
         self.assertNotIn("/absent", dev.process.output)
-        self.assertIn("/absent", self.probe("table('any').scan()", 500))
+        self.assertIn("/absent", self.probe("aws('dynamodb').list_tables()", 500))
 
     def test_custom_runtimes_get_a_proxy_that_redirects_only_aws(self):
         chat = resource("ApiGatewayV2::Api", Name="chat", ProtocolType="WEBSOCKET", RouteSelectionExpression="$request.body.action")

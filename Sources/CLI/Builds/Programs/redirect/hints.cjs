@@ -8,6 +8,8 @@ const ENTRIES_MAX = 200;
 const SOURCE_BYTES_MAX = 100000;
 // Shortly before the gateway times out.
 const CALL_MILLISECONDS = 25000;
+// Half of the time in which a function must start.
+const SERVER_MILLISECONDS = 5000;
 const root = fs.realpathSync(process.env.LAMBDA_TASK_ROOT);
 const shown = new Set();
 const maps = new Map();
@@ -89,6 +91,30 @@ function importStep(text, file) {
   return devDependencies?.[name] && `move ${name} from devDependencies to dependencies in ${shortPath(manifest)}`;
 }
 
+/** The step for a handler whose own file is absent. @type {(text: string) => string | undefined} */
+function handlerStep(text) {
+  const [name, ...members] = path.basename(process.env._HANDLER).split('.');
+  if (!text.includes(`Cannot find module '${name}'`)) return undefined;
+  const wanted = path.join(path.dirname(process.env._HANDLER), name);
+  const files = [];
+  const folders = ['.'];
+  for (const folder of folders) {
+    for (const entry of fs.readdirSync(path.join(root, folder), { withFileTypes: true })) {
+      const file = path.join(folder, entry.name);
+      if (/^(\.|node_modules$)/.test(entry.name)) continue;
+      if (entry.isDirectory() && folders.length < ENTRIES_MAX) folders.push(file);
+      else if (/^[^.]+\.[cm]?js$/.test(entry.name)) files.push(file);
+    }
+  }
+  const stem = (file) => file.replace(/\.\w+$/, '');
+  if (files.some((file) => stem(file) === wanted)) return undefined;
+  const isExport = (line) => line.includes('export') && line.split(/\W/).includes(members[0]);
+  const found = files.length === 1 ? files : files.slice(0, ENTRIES_MAX).filter((file) => lines(path.join(root, file)).some(isExport));
+  if (found.length !== 1) return undefined;
+  const handler = [stem(found[0]), ...members].join('.');
+  return `the function has no ${wanted}.js; add or build it, or if you meant ${found[0]}, set the handler to ${handler}`;
+}
+
 /** @type {(error: Error) => void} */
 function explain(error) {
   const frame = ownFrame(error);
@@ -96,6 +122,7 @@ function explain(error) {
   const text = `${error.name}: ${messages.join(': ').slice(0, 300)}`;
   const code = (frame && lines(frame.file)[frame.line - 1]?.trim().slice(0, 160)) || '';
   const step = importStep(text, frame?.file ?? path.join(root, process.env._HANDLER))
+    ?? (frame ? undefined : handlerStep(text))
     ?? advice(`${text}${error.$metadata ? ' when calling the service' : ''} | ${code}`);
   const isOrigin = (value) => value === error.input || [error.hostname ?? error.address].some((host) => host && value.includes(host));
   const names = Object.keys(process.env).filter((name) => !/^(_|AWS_|TIDEGATE_)/.test(name) && isOrigin(process.env[name]));
@@ -180,6 +207,25 @@ function safely(action) {
     // An error's properties can be anything, and a hint must never change the call's result.
   }
 }
+
+// Starts the local AWS server while the code loads. During a call, that start would use up the function's timeout.
+function awaitServer() {
+  const { AWS_ENDPOINT_URL: url, AWS_ENDPOINT_URL_LAMBDA: lambda, TIDEGATE_AWS_REDIRECT: ports } = process.env;
+  const marker = `${__dirname}/server-was-awaited`;
+  // Only `dev` has an endpoint for Lambda. `invoke` could end before the server is installed.
+  if (timer || !lambda || url !== `http://127.0.0.1:${parseInt(ports, 10)}` || fs.existsSync(marker)) return;
+  const probe = "http.request(process.argv[1], { method: 'POST' }, () => process.exit()).end('{}')";
+  const timeout = Math.max(1, Math.round(SERVER_MILLISECONDS - process.uptime() * 1000));
+  // `require` is synchronous, and only another process can be waited for.
+  require('child_process').spawnSync(process.execPath, ['-e', probe, `${url}/_tidegate/ready`], { env: {}, timeout });
+  fs.writeFileSync(marker, '');
+}
+
+const loadScript = require.extensions['.js'];
+require.extensions['.js'] = function (loaded, file) {
+  if (/\/(@aws-sdk\/client-(?!lambda|apigatewaymanagementapi|sts|sso)|aws-sdk\/)/.test(file)) safely(awaitServer);
+  return loadScript.call(this, loaded, file);
+};
 
 const { destroy } = net.Socket.prototype;
 net.Socket.prototype.destroy = function (error, ...rest) {

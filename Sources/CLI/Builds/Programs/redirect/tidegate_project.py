@@ -43,15 +43,22 @@ def modules() -> "list[dict[str, Any]]":
     return [each for each in loaded if contains(str(each.get("__file__")))][:MODULES_MAX]
 
 
+def named_services() -> "set[str]":
+    """Those for which the project's loaded files have a client, which a handler may create only when it is called."""
+    return {name for each in modules() for line in lines_of(each["__file__"]) if "endpoint_url" not in line
+            for name in re.findall(r"""(?:boto3|[sS]ession(?:\(\))?)\.(?:client|resource)\((?:service_name=)?['"]([\w-]+)""",
+                                   line.partition("#")[0])}
+
+
 def await_server() -> None:
-    """Starts the local AWS server if loading created a client. During a call, that start would use up the function's timeout."""
+    """Starts the local AWS server if the code has a client. During a call, that start would use up the function's timeout."""
     port = os.environ.get("TIDEGATE_AWS_REDIRECT", "0").split()[0]
     # Only `dev` has an endpoint for Lambda. `invoke` could end before the server is installed.
     is_local = os.environ.get("AWS_ENDPOINT_URL") == "http://127.0.0.1:" + port and "AWS_ENDPOINT_URL_LAMBDA" in os.environ
     services: set[str] = getattr(sys.modules.get("botocore.session"), "tidegate_services", set())
     # After one wait in vain, as in an outage of PyPI, no other start in this session waits.
     marker = os.path.dirname(__file__) + "/server-is-late"
-    if not is_local or services <= {"lambda", "apigatewaymanagementapi"} or os.path.exists(marker):
+    if not is_local or os.path.exists(marker) or services | named_services() <= {"lambda", "apigatewaymanagementapi"}:
         return
     # The hints do not watch this class of socket.
     with contextlib.suppress(Exception), contextlib.closing(_socket.socket()) as connection:
