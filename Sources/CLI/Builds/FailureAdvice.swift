@@ -24,5 +24,18 @@ public enum FailureAdvice {
     return nil
   }
 
+  /// The step to add to a build's error. A tool's own output has none.
+  static func text(forBuild error: String) -> String? {
+    // Maven Central has the plug-in `dependency`, and in quiet mode Maven does not say why it was not found.
+    if ["No plugin found for prefix 'dependency'", "Could not transfer "].contains(where: error.contains) {
+      return "Maven's repository may be out of reach; check the network and any mirror or proxy in ~/.m2/settings.xml, and start again"
+    }
+    if error.contains("/@v/"), error.contains("dial tcp") {
+      return "Go cannot reach its module proxy; check the network or GOPROXY, and start again"
+    }
+    guard error.range(of: #"exit code \d+[^;]*$"#, options: .regularExpression) != nil else { return nil }
+    return text(for: error) ?? "correct what the build reports above"
+  }
+
   static func isConnectionError(_ error: String) -> Bool { text(for: error) == rules.first?.step }
 }

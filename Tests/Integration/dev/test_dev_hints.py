@@ -112,6 +112,20 @@ class Hints(BuildCase):
                 break
         dev.wait_for("returned 500; find the reason with --debug")
 
+    def test_an_absent_node_handler_gets_the_file_that_exports_it(self) -> None:
+        for files in ({"src/lib/app.js": ""}, {"src/lib/app.js": "exports.handler = 1;", "src/other.js": ""}):
+            dev = self.serve(files | {"template.yaml": template(Hello=function("/hello", Runtime="nodejs20.x"))})
+            dev.get("/hello")
+            dev.wait_for("set the handler to lib/app.handler")
+
+    def test_an_unreachable_maven_repository_and_its_effect_on_tokens_are_named(self) -> None:
+        (self.wheels / "mvn").write_text("#!/bin/sh\necho \"[ERROR] No plugin found for prefix 'dependency'\"; exit 1")
+        (self.wheels / "mvn").chmod(0o755)
+        self.environment["PATH"] = f"{self.wheels}:{self.environment['PATH']}"
+        dev = self.serve({"src/pom.xml": "<project/>", "template.yaml": template(Hello=function("/hello", Runtime="java17"))})
+        dev.wait_for("Maven's repository may be out of reach")
+        self.assertIn(b"protected route with 501", dev.get("/.tidegate/token", method="POST", body=b"{}").body)
+
     def test_hints_do_not_need_the_local_aws_server(self) -> None:
         folder = self.project({"src/index.py": CODE, "template.yaml": template(Hello=python(Timeout=60, Handler="index.uncaught"))})
         self.environment.update(AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="test", AWS_EC2_METADATA_DISABLED="true")

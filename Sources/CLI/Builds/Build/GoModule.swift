@@ -17,7 +17,11 @@ struct GoModule {
   private var sums: String { BuildFiles.text(folder + "/go.sum") ?? "" }
   private var imports: GoImports { context.once(["go imports", folder, project]) { GoImports(in: folder, by: project) } }
   private var inferredName: String { ExternalCommand.quoted(imports.moduleNames.first ?? "app") }
-  private var absence: String { "\(file) is absent; run `go mod init \(inferredName) && go mod tidy` in its folder" }
+  private var absence: String {
+    let step: String = "run `go mod init \(inferredName) && go mod tidy`"
+    guard folder.hasPrefix(context.cache.folder + "/") else { return "\(file) is absent; \(step) in its folder" }
+    return "a function's generated package has no go.mod; put its Go code into a folder, \(step) there, and package that folder"
+  }
   private var incompleteness: String { "\(file) or its go.sum is incomplete; run `go mod tidy` in its folder" }
 
   init(of program: ProgramSource, context: BuildContext) {

@@ -37,9 +37,7 @@ public struct ProjectBuilder {
     var manifest: BuildManifest = BuildManifest()
     for recipe in recipes {
       do { manifest.functions[recipe.logicalID] = try FunctionBuilder(recipe, context: context).build() } catch {
-        // A tool's own output has no next step.
-        let isFromTool: Bool = "\(error)".range(of: #"exit code \d+[^;]*$"#, options: .regularExpression) != nil
-        let step: String = isFromTool ? "; " + (FailureAdvice.text(for: "\(error)") ?? "correct what the build reports above") : ""
+        let step: String = FailureAdvice.text(forBuild: "\(error)").map { "; " + $0 } ?? ""
         manifest.functions[recipe.logicalID, default: BuiltFunction(signature: recipe.signature)].failure = "\(error)" + step
       }
     }

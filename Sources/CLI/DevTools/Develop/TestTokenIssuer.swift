@@ -85,6 +85,9 @@ final class TestTokenIssuer: Sendable {
   /// A served authorizer lacks claims only if it has no issuer.
   private func refusal(of token: TestToken, _ failure: TestToken.Failure) -> LocalResponse {
     let names: [String] = TestToken.authorizers(in: state.withLock { $0.stages })
+    if names.isEmpty {
+      return .message(400, failure.message + "; if `dev` lists a protected route with 501, correct that first")
+    }
     guard let name = token.authorizer ?? (names.count == 1 ? names.first : nil), names.contains(name) else {
       return .message(400, failure.message)
     }

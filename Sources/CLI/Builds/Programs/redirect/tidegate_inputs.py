@@ -280,7 +280,7 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     if operation in ("GetObject", "HeadObject") and result["ResponseMetadata"]["HTTPStatusCode"] == 404 and not is_misnamed:
         bucket = "s3://" + request["Bucket"]
         command = f"aws s3 mb {bucket}; aws s3 cp FILE {shlex.quote(bucket + '/' + request['Key'])}"
-        return f"because the local server has no such object, upload it with --setup {shlex.quote(command)}"
+        return f"because the object is absent, check any function that should write it, or upload it with --setup {shlex.quote(command)}"
     if obstacle:
         return obstacle
     if "TableName" in request and re.search("schema|the key|for (Index )?[Kk]ey|specified index", str(result.get("Error"))):
