@@ -178,6 +178,26 @@ class TerraformOmissions(TerraformCase):
         self.assertIn("data.aws_cognito_user_pools.all.arns", dev.process.output)
         self.assertNotIn("is not a user pool", dev.process.output)
 
+    def test_the_placeholder_for_a_fifo_queue_is_a_valid_name(self) -> None:
+        queue = 'variable "jobs" {}\nresource "aws_sqs_queue" "a" {\nname = var.jobs\nfifo_queue = true\n}'
+        self.assertRegex(self.serve(FILES | {"app/queue.tf": queue}).process.output, r"queue \w+ +jobs\.fifo")
+
+    def test_any_error_of_terraform_ends_with_a_step(self) -> None:
+        for value, step in (("size", "var.NAME"), ("1 + []", "main.tf is empty, so app runs alone")):
+            folder = self.project(FILES | {"main.tf": "", "app/main.tf": MODULE.replace("var.size", value)})
+            done = command("dev", folder=folder, environment=self.environment, seconds=60)
+            self.assertIn(step, done.stderr)
+            self.assertIn("Correct the project", done.stderr.splitlines()[-1])
+
+    def test_inline_go_code_without_its_modules_gets_steps_in_the_project(self) -> None:
+        write(self.cache, {"bin/go": "#!/bin/sh\necho 'Get https://proxy.test/a/@v/list: dial tcp: no route'; exit 1"})
+        (self.cache / "bin/go").chmod(0o755)
+        archive = ('data "archive_file" "a" {\ntype = "zip"\noutput_path = "app.zip"\n'
+                   'source {\nfilename = "main.go"\ncontent = "package main\\nfunc main() { lambda.Start(a) }"\n}\n}')
+        dev = self.serve({"main.tf": MODULE.replace("var.language", '"provided.al2"') + archive})
+        dev.wait_for("put its Go code into a folder")
+        dev.wait_for("check the network or GOPROXY")
+
     def test_a_failure_names_the_variable_without_a_value(self) -> None:
         route = 'variable "size" { default = 128 }\n' + OPEN_ROUTE.replace("NAME", "verb")
         cases = [('"size" {}', '"size" { type = bool }', "size"), ("var.size", "file(var.size)", "size"),

@@ -93,7 +93,7 @@ class Parser:
     def skip_code(self, start: int, depth: int) -> int:
         """Returns the offset after the closing brace."""
         if depth > DEPTH_MAX:
-            raise self.error(start, f"braces are nested more than {DEPTH_MAX} deep")
+            raise self.error(start, f"braces are nested more than {DEPTH_MAX} deep; move inner values into `locals`")
         offset = start
         while match := IN_CODE.search(self.text, offset):
             offset = match.end()
@@ -127,7 +127,7 @@ class Parser:
         while (content := CONTENT.search(self.code, offset)) and content[0] not in ("", "}"):
             item = ITEM.match(self.code, content.start())
             if not item:
-                raise self.error(content.start(), "expected `name = value` or a block")
+                raise self.error(content.start(), "expected `name = value` or a block; correct this line, or remove it")
             place = self.place(item.start())
             if item[2] is not None:
                 labels = [self.text[label.start():label.end()].strip('"') for label in LABEL.finditer(self.code, *item.span(2))]

@@ -16,7 +16,7 @@ BARE: set[tuple[str, str]] = {("variable", "type"), ("dynamic", "iterator")}
 def members(value: object, place: str) -> Iterator[tuple[str, object]]:
     for each in value if isinstance(value, list) else [value]:
         if not isinstance(each, dict):
-            raise ProjectError(f"{place}: expected an object")
+            raise ProjectError(f"{place}: expected an object; write it in braces")
         yield from ((name, member) for name, member in each.items() if name != "//")
 
 
@@ -64,7 +64,7 @@ def blocks(kind: str, labels: list[str], label_count: int, value: object, place:
         for name, member in members(body, place):
             below = f"{place}.{name}"
             if not re.fullmatch(NAME, name):
-                raise ProjectError(f"{below}: this is not the name of an argument")
+                raise ProjectError(f"{below}: this is not the name of an argument; rename or remove it")
             if is_block(block, name, member):
                 block.blocks += blocks(name, [], int(name in ("dynamic", "provisioner")), member, below)
             else:
@@ -88,7 +88,7 @@ def parse(text: str, file: str, label_counts: dict[str, int]) -> Block:
         for kind, value in members(json.loads(text, object_pairs_hook=unique), file):
             root.blocks += blocks(kind, [], label_counts.get(kind, 0), value, f"{file}: {kind}")
     except ValueError as error:
-        raise ProjectError(f"{file}: {error}") from None
+        raise ProjectError(f"{file}: {error}; correct its syntax") from None
     except RecursionError:
-        raise ProjectError(f"{file}: the values are nested too deeply") from None
+        raise ProjectError(f"{file}: the values are nested too deeply; move inner ones into `locals`") from None
     return root

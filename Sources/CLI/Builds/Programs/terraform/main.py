@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 import sys
+import traceback
 from pathlib import Path
 
 import guest
@@ -40,6 +41,8 @@ def explain(copy: Copy, error: str) -> str:
     text = re.sub(r"local\.([\w-]+--[\w-]+)", lambda match: match[1].replace("--", "."), text)
     text = re.sub(r" \(?at (\.\./module\d+/)?main\.tf:[\d,-]+\)?", "", text)
     text = re.sub(r"this function works only with files that are distributed.*", "add the file, or correct its path.", text)
+    if summary == "Invalid reference":
+        text += " Write a variable as var.NAME, a local value as local.NAME, and a string in quotes."
     if summary.startswith("Reference to undeclared"):
         samples = [file for ending in ("example", "sample", "template", "dist") for file in copy.project.folder.glob("*.tf." + ending)]
         for file in sorted(file for file in samples if not file.with_suffix("").exists()):
@@ -74,7 +77,13 @@ def run(copy: Copy, arguments: list[str]) -> None:
     if done.returncode != 0:
         # Terraform's `get` has no JSON output.
         errors = list(dict.fromkeys(explain(copy, error) for error in re.split("(?m)^Error: ", done.stderr)[1:ERRORS_MAX + 1]))
-        raise ProjectError("\n".join(errors) or f"{copy.project.program} failed: {done.stderr.strip()}")
+        program = Path(copy.project.program).name
+        if not errors:
+            raise ProjectError(f"{copy.project.program} failed: {done.stderr.strip()}; check that `{program} version` works here")
+        # Any error can come from the project, or from the values that stand in for its providers.
+        step = (f"Correct the project and start again. If `{program} plan` accepts it as it is, "
+                "replace any placeholders with --parameter or --value, or report a bug in Tidegate.")
+        raise ProjectError("\n".join([*errors, step]))
 
 
 def has_duplicate_names(resources: list[Resource]) -> bool:
@@ -161,7 +170,16 @@ def wording(template: Template, text: str) -> list[tuple[str, str, str]]:
     return rules
 
 
+def warn_of_empty_root(project: Project) -> None:
+    for folder in (each for each in project.folder.parents if each.is_relative_to(project.repository)):
+        files = sorted(file for file in folder.glob("*.tf") if file.is_file())
+        if files and not any(file.stat().st_size for file in files):
+            project.notices.append(f"warning: {shown(files[0])} is empty, so {shown(project.folder)} runs alone; "
+                                   "if it needs other modules, call them all from that file")
+
+
 def generate(project: Project) -> dict[str, object]:
+    warn_of_empty_root(project)
     if any(file.name == "terragrunt.hcl" for file in project.files):
         print("warning: Terragrunt's files are not read; pass their inputs with --parameter, or call the modules from one root module")
     if project.guest:
@@ -188,11 +206,18 @@ def main(output: Path) -> None:
     project.cache.mkdir(mode=0o700, parents=True, exist_ok=True)
     try:
         (output / "project.json").write_text(json.dumps(generate(project)))
-    except (ProjectError, OSError) as error:
+    except Exception as error:
+        message = str(error)
+        if isinstance(error, OSError):
+            message += "; check the path, its permissions and the free disk space"
+        elif not isinstance(error, ProjectError):
+            traceback.print_exc()
+            message = (f"cannot read {shown(project.folder)}: {error!r}; check it with `{Path(project.program).name} validate`, "
+                       "and report a bug in Tidegate if it is valid")
         if not project.guest:
             # A variable's placeholder may be the cause.
             sys.stdout.writelines(notice + "\n" for notice in project.notices)
-        (output / "failure").write_text(str(error), encoding="utf-8")
+        (output / "failure").write_text(message, encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -94,14 +94,14 @@ class Project:
             text = self.read(file)
             content = hcl_json.parse(text, shown(file), LABEL_COUNTS) if file.suffix == ".json" else Parser(text, shown(file)).parse()
             for name, value in content.attributes.items():
-                raise ProjectError(f"{value.place}: {name} is set outside a block")
+                raise ProjectError(f"{value.place}: {name} is set outside a block; move it into one, or into terraform.tfvars")
             for block in content.blocks:
                 key = (block.kind, *block.labels)
                 if len(block.labels) != LABEL_COUNTS.get(block.kind) or not all(re.fullmatch(NAME, label) for label in block.labels):
-                    raise ProjectError(f"{block.place}: `{' '.join(key)}` does not start a block of Terraform")
+                    raise ProjectError(f"{block.place}: `{' '.join(key)}` does not start a block of Terraform; correct its type or labels")
                 if block.kind == "locals":
                     if not overrides and (twice := block.attributes.keys() & module.attributes.keys()):
-                        raise ProjectError(f"{block.place}: local.{min(twice)} is defined twice")
+                        raise ProjectError(f"{block.place}: local.{min(twice)} is defined twice; remove or rename one")
                     module.attributes |= block.attributes
                 elif overrides and key in known:
                     replaced = {(child.labels or [child.kind])[0] for child in block.blocks}

@@ -68,7 +68,8 @@ class Copy:
 
     def add_module(self, call: Block, caller: Path, keys: list[str]) -> str:
         if len(keys) > MODULE_DEPTH_MAX or len(self.modules) >= MODULES_MAX:
-            raise ProjectError(f"{call.place}: the limit is {MODULES_MAX} modules, nested {MODULE_DEPTH_MAX} deep")
+            raise ProjectError(f"{call.place}: the limit is {MODULES_MAX} modules, nested {MODULE_DEPTH_MAX} deep; "
+                               "check that no module calls itself, or name the folder of a smaller one")
         source = self.project.module_folder(call, caller, ".".join(keys))
         if source not in self.modules:
             writer = ModuleWriter(self, source, self.project.module(source), keys)

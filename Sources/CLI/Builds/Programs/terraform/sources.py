@@ -164,7 +164,7 @@ class Sources:
         for part in given.get("source") or [{"filename": archive["source_content_filename"], "content": archive["source_content"]}]:
             file = folder / part["filename"]
             if not file.resolve().is_relative_to(folder.resolve()):
-                raise ProjectError(f"{archive.place}: the file name {part['filename']} leads out of the archive")
+                raise ProjectError(f"{archive.place}: the file name {part['filename']} leads out of the archive; change it")
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(part["content"], encoding="utf-8")
         return folder

@@ -27,8 +27,8 @@ def assignments(project: Project, file: Path) -> dict[str, Expression]:
     return Parser(project.read(file), shown(file)).parse().attributes
 
 
-def uses(project: Project, module: Block, folder: Path, name: str, depth: int = 2) -> list[tuple[str, str]]:
-    """The resources' places and arguments that get the variable unchanged, also through local modules."""
+def uses(project: Project, module: Block, folder: Path, name: str, depth: int = 2) -> list[tuple[Block, str]]:
+    """The resources and arguments that get the variable unchanged, also through local modules."""
     found = []
     for block in module.children("resource", "module"):
         for argument in (key for key, value in block.attributes.items() if value.text in (f"var.{name}", f'"${{var.{name}}}"')):
@@ -37,7 +37,7 @@ def uses(project: Project, module: Block, folder: Path, name: str, depth: int = 
                 # Reading a module takes a guest's references, which the copy still needs.
                 found += uses(project, replace(project, references=set()).module(called), called, argument, depth - 1)
             else:
-                found.append((block.place, argument))
+                found.append((block, argument))
     return found
 
 
@@ -48,6 +48,10 @@ def suitable(project: Project, argument: str) -> str | None:
     return ARGUMENT_VALUES.get(argument)
 
 
+def is_fifo(block: Block) -> bool:
+    return any(value.text.strip('"') == "true" for name, value in block.attributes.items() if name in ("fifo_queue", "fifo_topic"))
+
+
 def placeholder(project: Project, root: Block, variable: Block) -> tuple[str, str]:
     """An expression, and what to call it in the warning."""
     name = variable.labels[0].lower()
@@ -55,11 +59,13 @@ def placeholder(project: Project, root: Block, variable: Block) -> tuple[str, st
     if kind in ("object", "tuple"):
         raise ProjectError(f"{variable.place}: the variable {variable.labels[0]} has no value; set it in terraform.tfvars")
     arguments = uses(project, root, project.folder, variable.labels[0])
-    project.made_up |= dict.fromkeys(arguments, variable.labels[0])
+    project.made_up |= {(block.place, argument): variable.labels[0] for block, argument in arguments}
     fitting = next(filter(None, (suitable(project, argument) for argument in sorted({each for _, each in arguments}))), None)
     if fitting == "$default" and fitting in project.placeholders.values():
         # An API has only one default route.
         fitting = f"ANY /{name}"
+    if any(argument == "name" and is_fifo(block) for block, argument in arguments):
+        fitting = name.replace("_", "-") + ".fifo"
     number = fitting or ("128" if "memory" in name else "30")
     if plain := {"number": number, "bool": "false", "list": "[]", "set": "[]", "map": "{}"}.get(kind):
         return plain, plain
@@ -95,7 +101,7 @@ def supply(project: Project, root: Block) -> list[str]:
         try:
             given.update(json.loads(project.read(file)) if file.suffix == ".json" else assignments(project, file))
         except (ValueError, TypeError, RecursionError) as error:
-            raise ProjectError(f"{shown(file)} is not a JSON object: {error}") from None
+            raise ProjectError(f"{shown(file)} is not a JSON object: {error}; correct its syntax") from None
     spare_file = next((file for pattern in DEVELOPMENT_FILES for file in sorted(project.folder.glob(pattern))), None)
     try:
         spare = assignments(project, spare_file) if spare_file else {}
