@@ -185,6 +185,14 @@ class Clones(BuildCase):
         with Dev(self.project(files), "--env", "FIRST=given", environment=self.environment) as dev:
             self.assert_body(dev, "given-kept", "/api/given-kept")
 
+    def test_an_application_runs_although_chalice_cannot_derive_its_policy(self) -> None:
+        code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
+        code += "try:\n import chalice.analyzer\n chalice.analyzer.SymbolTableTypeInfer.visit_Return = None\nexcept ImportError: pass"
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        dev = self.serve({".chalice/config.json": {"version": "2.0", "app_name": "shop"}, "app.py": code})
+        self.assert_body(dev, "1", "/api/a")
+        self.assertIn("cannot derive an IAM policy", dev.process.output)
+
     def test_an_application_behind_serverless_wsgi_gets_the_stage_that_its_address_has(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "serverless_wsgi", "3.0", code=ADAPTER)

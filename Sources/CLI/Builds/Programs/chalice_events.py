@@ -11,6 +11,8 @@ if TYPE_CHECKING:
 sys.path[:] = filter(None, sys.path)
 package: "Any" = importlib.import_module("chalice.package")
 cli: "Any" = importlib.import_module("chalice.cli")
+policy: "Any" = importlib.import_module("chalice.policy")
+derive_policy: "Any" = policy.policy_from_source_code
 generate_function: "Any" = getattr(package.SAMTemplateGenerator, "_generate_lambdafunction", None)
 load_application: "Any" = cli.CLIFactory.load_chalice_app
 
@@ -45,6 +47,17 @@ def load_explaining(*arguments: object, **named: object) -> object:
         sys.exit(2)
 
 
+def derive_policy_or_warn(source: str) -> object:
+    """Chalice's analyzer fails on some valid code. The local AWS server checks no permissions, so the application can still run."""
+    try:
+        return derive_policy(source)
+    except Exception as error:
+        print(f"warning: Chalice cannot derive an IAM policy from app.py ({error!r}), so the role allows no calls of the code; before you "
+              'deploy, set "autogen_policy": false in .chalice/config.json, and write .chalice/policy-STAGE.json', file=sys.stderr)
+        return derive_policy("")
+
+
+policy.policy_from_source_code = derive_policy_or_warn
 package.SAMTemplateGenerator._generate_s3bucketnotification = add_notification
 package.SAMTemplateGenerator._generate_lambdafunction = add_function
 cli.CLIFactory.load_chalice_app = load_explaining
