@@ -36,6 +36,13 @@ class BrokenEntries(BuildCase):
             self.assertRegex(dev.process.output, warning)
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
+    def test_a_long_list_that_fails_repeatedly_gets_a_step(self) -> None:
+        lines = ["top", "one", "two", *(f"tool{number}; python_version < '3'" for number in range(50))]
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": "import top\n" + versions("top"),
+                          "src/requirements.txt": "\n".join(lines)})
+        self.assert_body(dev, "1.0")
+        self.assertIn("keep only the packages that the code needs; its imports include top", dev.process.output)
+
     def test_a_path_stays_if_a_package_from_another_source_could_require_its_name(self) -> None:
         dev = self.serve_list(f"-f {self.wheels}", "top", "../absent")
         self.assertRegex(dev.process.output, "cannot install src/requirements.txt.*absent")

@@ -7,6 +7,8 @@ import Runtime
 struct RequirementsRepair {
   /// `pip freeze` outside a virtual environment lists dozens of the system's packages, which no index has.
   private static let attemptsMax: Int = 40
+  /// A list with this many entries probably has more than the project needs.
+  private static let longListEntries: Int = 50
   /// Releases below a version that set no upper bound on a dependency whose later releases break them.
   private static let missingBounds: [(package: String, below: [Int], bounds: [String])] = [
     ("flask", [2], ["jinja2<3.1", "itsdangerous<2.1", "markupsafe<2.1", "werkzeug<2.1"]), ("flask", [2, 2, 4], ["werkzeug<3"]),
@@ -90,7 +92,7 @@ struct RequirementsRepair {
     var firstError: (any Error)?
     var failures: [String: InstallationFailure] = [:]
     var warnings: [String: String] = [:]
-    for _ in 0..<RequirementsRepair.attemptsMax {
+    for number in 1...RequirementsRepair.attemptsMax {
       do {
         let folder: String = try attempt(list)
         for text in warnings.values.sorted() { context.note("warning: \(BuildFiles.shown(list.file)) is installed \(text)") }
@@ -125,9 +127,21 @@ struct RequirementsRepair {
         }
         if list.names.allSatisfy(\.isEmpty) { break }
         context.progress("  that failed; trying again \(change)")
+        // It is repeated, because the installers' output soon hides it.
+        if number % 3 == 2, given.lines.count >= RequirementsRepair.longListEntries { context.progress(shorteningHint(for: given)) }
       }
     }
     throw firstError ?? FunctionError("cannot install \(BuildFiles.shown(list.file))")
+  }
+
+  /// Only the user can shorten the list safely: code also needs packages that it never imports, such as a database's driver.
+  private func shorteningHint(for list: PythonRequirements) -> String {
+    let folder: String = BuildFiles.parent(list.file)
+    let absent: [String] = OtherManifests(builder: list.builder).absentImports(of: folder, besides: []) { _ in true }
+    let modules: Set<String> = SourceText(below: folder).imports.intersection(["aws_cdk", "constructs"]).union(absent)
+    let names: String = modules.sorted().prefix(30).map { Shown.text($0) }.joined(separator: ", ")
+    return "hint: \(BuildFiles.shown(list.file)) may list a whole machine's packages, and each entry that fails repeats the installation; "
+      + "wait, or press Ctrl-C and keep only the packages that the code needs" + (names.isEmpty ? "" : "; its imports include \(names)")
   }
 
   /// `a==1.2` becomes `a==1.*`, which its dependents are most likely to accept, then `a`, and then nothing.
