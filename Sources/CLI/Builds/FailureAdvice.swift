@@ -4,18 +4,28 @@ import Foundation
 import Runtime
 
 public enum FailureAdvice {
+  private typealias Rule = (pattern: NSRegularExpression, step: String)
+
   static let source: String = String(cString: tg_program_advice)
   private static let charactersMax: Int = 700
-  private static let rules: [(pattern: NSRegularExpression, step: String)] = {
-    let lines: [String] = source.components(separatedBy: "\n")
+  private static let rules: [Rule] = parse(source)
+  private static let specificRules: [Rule] = parse(source.components(separatedBy: "\n# Kinds")[0])
+
+  private static func parse(_ text: String) -> [Rule] {
+    let lines: [String] = text.components(separatedBy: "\n")
     return zip(lines, lines.dropFirst()).compactMap { pattern, step in
       guard step.hasPrefix("  "), let expression = try? NSRegularExpression(pattern: pattern) else { return nil }
       return (expression, String(step.dropFirst(2)))
     }
-  }()
+  }
 
   /// - Parameter error: the last line of a traceback, or a text that ends with an exception's message.
-  public static func text(for error: String) -> String? {
+  public static func text(for error: String) -> String? { text(for: error, among: rules) }
+
+  /// Without the rules that blame the project's data for a whole kind of error, wherever it arose.
+  static func specificText(for error: String) -> String? { text(for: error, among: specificRules) }
+
+  private static func text(for error: String, among rules: [Rule]) -> String? {
     let subject: String = String(error.prefix(charactersMax))
     for (pattern, step) in rules {
       guard let match = pattern.firstMatch(in: subject, range: NSRange(location: 0, length: subject.utf16.count)) else { continue }

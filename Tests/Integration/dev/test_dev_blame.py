@@ -136,14 +136,37 @@ def unset(event):
     import elder, os
     bucket = os.getenv("LINK_BUCKET")
     elder.match(bucket)
+def unforeseen(event):
+    import elder, os
+    zone = os.getenv("SHOP_ZONE")
+    elder.refuse(zone)
+class Item:
+    def __init__(self, name, price): pass
+def constructed(event):
+    __import__("elder").load(Item)
+def optional(event):
+    from wire import Socket
+def fresh(event):
+    try:
+        table("users").get_item(Key={"id": "new"})["Item"]
+    except Exception:
+        pass
+    return {"statusCode": 201, "body": "created"}
 """
 ELDER: str = """import wire
 def send(): wire.Link().proxies
 def close(stream): stream.close()
 def parse(settings): settings["boundary"].decode()
+def refuse(value): raise TypeError("odd")
+def load(kind):
+    kind(name="a")
 def match(text): raise TypeError("expected string or bytes-like object")  # as re does before Python 3.11
 """
 STEPS: dict[str, str] = {
+    "fresh": "/fresh 201",
+    "unforeseen": "if `zone` must not be None: because nothing sets SHOP_ZONE",
+    "constructed": 'take the arguments that elder passes in `kind(name="a")`',
+    "optional": "probably wire[fast]",
     "mismatch": "elder 1.0 probably does not fit wire 2.0; require elder>1.0",
     "wrong_object": "this arose in close() of elder",
     "library": "parse() of elder needs bytes; first convert `options['boundary']`",
@@ -186,7 +209,8 @@ class Blame(BuildCase):
     def test_hints_tell_similar_failures_apart(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "elder", "1.0", code=ELDER)
-        wheel(self.wheels, "wire", "2.0", code="class Link: pass")
+        wheel(self.wheels, "wire", "2.0", requires="absent; extra == 'fast'\nProvides-Extra: fast",
+              code="class Link: pass\ntry:\n from absent import Socket\nexcept ImportError: pass")
         stack = template(Hello=python("/{case}", kind="Api", Timeout=60, MemorySize=512), Users=USERS)
         stack["Globals"] = {"Api": {"Auth": {"Authorizers": {"Staff": {"UserPoolArn": "arn:aws:1"}}}}}
         closed = {"Path": "/closed", "Method": "get", "Auth": {"Authorizer": "Staff"}}
@@ -197,7 +221,24 @@ class Blame(BuildCase):
         for case, step in STEPS.items():
             dev.get("/Prod/" + case)
             dev.wait_for(step)
+        self.assertNotIn("KeyError: 'Item'", dev.process.output)
         self.assertIn("Staff has no valid user pool", command("token", "--authorizer", "Staff", folder=self.folder).stderr)
+
+    def test_an_error_without_a_line_of_the_project_names_the_view(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "web", "1.0", code="def serve(view): return lambda event, context: view()['status']")
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/requirements.txt": "web",
+                          "src/index.py": "import web\ndef home(): pass\nhandler = web.serve(home)"})
+        dev.get("/hello")
+        dev.wait_for("check what home() at index.py:2 takes and returns")
+
+    def test_a_tool_blames_the_data_only_for_an_error_in_the_project(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "aws_cdk_lib", "1.0", code="def synth(): {}['inner']")
+        for code, step in {"import aws_cdk_lib\naws_cdk_lib.synth()": "app.py:2: this arose in synth()",
+                           "sizes = {'dev': 1}\nsizes['prod']": "app.py:2: `sizes` has only 'dev'"}.items():
+            folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": code, "requirements.txt": "aws-cdk-lib"})
+            self.assertIn(step, command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_a_project_without_requirements_learns_all_absent_imports(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=python()), "src/near.py": "",

@@ -200,7 +200,7 @@ struct ToolFailure {
       }
       module = "aws_cdk." + parts[1]
     } else {
-      return FailureAdvice.text(for: line)
+      return FailureAdvice.specificText(for: line)
     }
     if module == "aws_cdk.core" { return "the project is written for CDK 1: list its packages, such as aws-cdk.core, in the requirements" }
     guard module.hasPrefix("aws_cdk.") else { return FailureAdvice.text(for: line) }

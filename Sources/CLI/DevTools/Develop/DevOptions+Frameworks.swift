@@ -62,9 +62,8 @@ extension DevOptions {
       do { _ = try framework.generate(in: context, aws: aws?.commandEnvironment ?? [:]) } catch
         where "\(error)".contains("No module named")
       {
-        let omissions: [String] = context.notices.filter { $0.contains(" is installed without ") }
-        omissions.forEach(DevCommand.report)
-        throw omissions.isEmpty ? error : FunctionError("\(error); if its package is listed already, follow the warning above")
+        context.notices.filter { $0.contains(" is installed without ") }.forEach(DevCommand.report)
+        throw error
       }
     }
     // Code that the tool loads may read a secret or a table. Only the built-in server's data is safe to set up twice.

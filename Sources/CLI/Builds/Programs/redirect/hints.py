@@ -40,6 +40,7 @@ last_failure_hints: "list[str]" = []
 exceptions: "dict[str, BaseException]" = {}
 # Those that passed through no line of the project's code, each with its package.
 package_errors: "dict[str, str]" = {}
+package_exceptions: "dict[str, BaseException]" = {}
 # Those that the code caught without asking for their type. It then often responds as if all were well.
 swallowed: "dict[str, None]" = {}
 shown: "dict[str, None]" = {}
@@ -82,6 +83,7 @@ def record_error(is_swallowed: bool = False, error: "BaseException | None" = Non
                     store(swallowed, text, None)
             else:
                 store(package_errors, text, package(each))
+                store(package_exceptions, text, each)
 
 
 def package(error: BaseException) -> str:
@@ -179,7 +181,7 @@ def report_variables() -> None:
 
 
 def report(has_failed: bool, is_refused: bool = False) -> None:
-    """An absent server is always named. Other errors and unset variables are normal in a call that succeeds."""
+    """An absent server is always named. Other errors, absent items and unset variables are normal in a call that succeeds."""
     found = list(errors.copy().items())
     # Clients in C, such as psycopg2, do not use Python's sockets.
     connections = [each for each in found if re.search(rules()[0][0], each[0])]
@@ -188,7 +190,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     optional = [text for text, (_, code) in [*start_errors.items(), *found] if "import " in code and code.split()[-1] not in undefined]
     earlier = [each for each in start_errors.items() if each[0] not in optional and (not found or re.search(CONSEQUENCE, str(found)))]
     hidden = [each for each in found[-10:] if each[0] in swallowed and advice(each[0], "", rules("Kinds"))
-              and not tracing().is_harmless(exceptions.get(each[0]))]
+              and each[0] != "KeyError: 'Item'" and not tracing().is_harmless(exceptions.get(each[0]))]
     if has_failed and not re.search(CONSEQUENCE, str(found[-1:])):
         found = [each for each in found[-10:-1] if not tracing().is_harmless(exceptions.get(each[0]))] + found[-1:]
     causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])
@@ -217,18 +219,16 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             hint(text)
     elif has_failed and not found and not unreachable:
         for text, name in [each for each in package_errors.copy().items() if each[1]][-2:]:
-            where = tracing().exit_taken(["^return"])[0]
-            suspect = f"what {where} returns to it" if where else "its settings"
-            step = project.absent_application(text, name) or tracing().database_step(text) or advice(text)
+            step = project.absent_application(text, name) or tracing().database_step(text) or advice(text, "", rules("Kinds"))
             suspects_variables |= kind_of(step) in ("server", "network")
-            step = step or f"check {suspect}, or pin the version that the code was written for"
+            step = importlib.import_module("tidegate_packages").outside_step(package_exceptions.get(text), step)
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:
         report_variables()
     if has_failed:
         last_failure_hints[:] = shown
         shown.clear()
-    for table in (exceptions, steps, own_code.exits, own_code.escaped, errors, swallowed, package_errors, unreachable):
+    for table in (exceptions, steps, own_code.exits, own_code.escaped, errors, swallowed, package_errors, package_exceptions, unreachable):
         table.clear()
 
 

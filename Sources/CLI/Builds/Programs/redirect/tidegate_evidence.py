@@ -14,6 +14,7 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
+from tidegate_packages import extra_step, innermost, last_line, mismatch_step
 from tidegate_tracing import bindings, lookup_step, quoted, raise_step, source, statement, statements, suppliers, trace, unbound_step
 
 UNKNOWN: object = object()
@@ -53,10 +54,6 @@ def own_calls(error: BaseException) -> "list[tuple[str, Any]]":
     return [(path, statement(path, number)) for path, number in lines if own_code.contains(path)][-3:]
 
 
-def innermost(error: BaseException) -> "Any":
-    return [frame for frame, _ in traceback.walk_tb(error.__traceback__) if "<frozen importlib" not in frame.f_code.co_filename][-1]
-
-
 def similar(wanted: str, names: "list[str]") -> str:
     """The name that was misspelled, or else those that have it as a part."""
     public = [each for each in names if not each.startswith("_") and each != wanted]
@@ -90,7 +87,8 @@ def release_step(error: BaseException) -> str:
         if owner and not user and is_imported and not edit and len(project.definitions(rf"\b({name})\b")) == 1:
             edit = "remove it from the import if nothing uses it"
         if owner and owner != user and ".vendored" not in module:
-            return f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{project.other_release(owner, installed)}"
+            step = f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{project.other_release(owner, installed)}"
+            return extra_step(path, name) or step
         # In a circular import, the file has the name.
         if own_code.contains(path) and not re.search(rf"(?m)^[^#\n]*\b{name}\b", "".join(linecache.getlines(path))):
             step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
@@ -103,25 +101,9 @@ def release_step(error: BaseException) -> str:
     return ""
 
 
-def mismatch_step(error: BaseException, values: "dict[str, Any]") -> str:
-    """For a package that needs an attribute of another package's object, unless the project's code passed that object."""
-    absent = re.match(r"'(\w+)' object has no attribute '(\w+)'", str(error))
-    if not absent or hasattr(builtins, absent[1]) or absent[1] in [type(each).__name__ for each in values.values()]:
-        return ""
-    loaded = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
-    homes = [each for each in loaded if issubclass(type(each.get(absent[1])), type) and each[absent[1]].__module__ == each["__name__"]]
-    owners = {project.release(each.get("__file__") or "") for each in homes}
-    owner, installed = owners.pop() if len(owners) == 1 else ("", "")
-    user, version = project.release(innermost(error).f_code.co_filename)
-    if owner in ("", user):
-        return ""
-    return f"{user} {version} probably does not fit {owner} {installed}; require {user}>{version}, or pin the {owner} that it was made for"
-
-
 def bytes_step(error: BaseException, values: "dict[str, Any]") -> str:
     """For a library that calls decode() on a string. The project's code cannot remove that call."""
-    frame, number = list(traceback.walk_tb(error.__traceback__))[-1]
-    line = linecache.getline(frame.f_code.co_filename, number)
+    frame, line = last_line(error)
     decoded = [id(value) for name, value in operands(line, frame.f_locals).items() if name + ".decode" in line]
     entries = {f"{name}[{key!r}]": each for name, value in values.items() if type(value) is dict for key, each in value.items()}
     given = [name for name, value in {**values, **entries}.items() if id(value) in decoded]
@@ -136,6 +118,9 @@ def signature_step(function: "Any", error: BaseException) -> str:
     code = function.__code__
     if own_code.contains(code.co_filename):
         start = next(each for each in statements(code.co_filename) if each.lineno >= code.co_firstlineno)
+        caller, line = last_line(error)
+        if not own_code.contains(caller.f_code.co_filename):
+            return f"make {quoted(code.co_filename, start)} take the arguments that {caller.f_globals['__name__']} passes in `{line[:80]}`"
         return f"make the call's arguments agree with {quoted(code.co_filename, start)}"
     parameters = [each.replace(annotation=each.empty, default=each.empty if each.default is each.empty else ...)
                   for each in inspect.signature(function).parameters.values() if each.name not in ("self", "cls")]
@@ -200,10 +185,13 @@ def mistake(error: BaseException) -> str:
     if is_in_backend or re.search(r"settings\.DATABASES|available database backend|attribute 'drivername'", str(error)):
         return trace(file, node, "DATABASES, SQLALCHEMY_DATABASE_URI")
     called = re.match(r"(?:\w+\.)*(\w+)\(\) (missing|takes|got) ", str(error))
-    for value in values.values() if innermost(error) is frame else []:
+    caller, line = last_line(error)
+    for value in (values if caller is frame or not called else operands(line, caller.f_locals)).values():
         function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
         function = function.__func__ if type(function) in (classmethod, staticmethod) else function
         if called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error):
+            if caller is not frame and not own_code.contains(function.__code__.co_filename):
+                continue
             spread = [inputs.request_part(each, name) for name, each in values.items() if f"(**{name})" in source(file, node)]
             return signature_step(function, error) + "".join(f"; they are the fields of {part}" for part in spread if part)
     return release_step(error)
@@ -364,13 +352,16 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
         cause = next((each for each in inputs.responses.copy().values() if inputs.kind_of(each).startswith("bedrock")), "")
     used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
     call = f"`{inputs.masked(code)[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else "")
+    # A library's message need not mention the None that it got.
+    origins = [(name, trace(file, node, name, empty)) for name, value in values.items() if value is None and innermost(error) is not frame]
+    call += next((f"; if `{name}` must not be None: {origin}" for name, origin in origins if origin), "")
     package, version = project.release(innermost(error).f_code.co_filename)
     if package and type(error) in (KeyError, IndexError, AttributeError, TypeError):
         inside = f"this arose in {innermost(error).f_code.co_name}() of {package} {version}"
         mismatch = mismatch_step(error, values)
         if mismatch:
             return f"unless your code supplied that object for {call}, {mismatch}", "", cause
-        return f"{inside}; compare that version's documentation with {call}", "", cause
+        return f"{inside}; unless the code needs another release, correct what it passes in {call}", "", cause
     default = package and default_step(error, values, file, node)
     step = f"send a request that {quoted(file, node)} accepts" if is_refusal else project.attribute_step(error) or f"correct {call}"
     return project.member_step(error) or inputs.tagged("fallback", default + step), "", cause

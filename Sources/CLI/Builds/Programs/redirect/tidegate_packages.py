@@ -1,0 +1,79 @@
+"""Derives a next step for an error that arose inside an installed package."""
+import ast
+import builtins
+import contextlib
+import linecache
+import os
+import re
+import sys
+import traceback
+from types import FunctionType
+from typing import Any
+
+import tidegate_own_code as own_code
+import tidegate_project as project
+from tidegate_tracing import exit_taken, statements
+
+
+def innermost(error: BaseException) -> "Any":
+    return [frame for frame, _ in traceback.walk_tb(error.__traceback__) if "<frozen importlib" not in frame.f_code.co_filename][-1]
+
+
+def last_line(error: BaseException) -> "tuple[Any, str]":
+    frame, number = list(traceback.walk_tb(error.__traceback__))[-1]
+    return frame, linecache.getline(frame.f_code.co_filename, number).strip()
+
+
+def mismatch_step(error: BaseException, values: "dict[str, Any]") -> str:
+    """For a package that needs an attribute of another package's object, unless the project's code passed that object."""
+    absent = re.match(r"'(\w+)' object has no attribute '(\w+)'", str(error))
+    if not absent or hasattr(builtins, absent[1]) or absent[1] in [type(each).__name__ for each in values.values()]:
+        return ""
+    loaded = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
+    homes = [each for each in loaded if issubclass(type(each.get(absent[1])), type) and each[absent[1]].__module__ == each["__name__"]]
+    owners = {project.release(each.get("__file__") or "") for each in homes}
+    owner, installed = owners.pop() if len(owners) == 1 else ("", "")
+    user, version = project.release(innermost(error).f_code.co_filename)
+    if owner in ("", user):
+        return ""
+    return f"{user} {version} probably does not fit {owner} {installed}; require {user}>{version}, or pin the {owner} that it was made for"
+
+
+def extra_step(file: str, wanted: str) -> str:
+    """For a name that a package's module imports only if it can. Extras that are named like the module are preferred."""
+    name, version = project.release(file)
+    metadata = "".join(line for folder in sys.path for line in project.lines_of(f"{folder}/{name}-{version}.dist-info/METADATA"))
+    extras = list(dict.fromkeys(re.findall(r"(?m)^Provides-Extra: (\S+)", metadata)))
+    blocks = [each for each in statements(file) if isinstance(each, ast.Try)] if extras and file.endswith(".py") else []
+    imports = [each for block in blocks if not block.col_offset for each in block.body if isinstance(each, (ast.Import, ast.ImportFrom))]
+    if wanted not in [alias.asname or alias.name for each in imports for alias in each.names]:
+        return ""
+    module = os.path.basename(file[:-3].replace("/__init__", ""))
+    choices = " or ".join(f"{name}[{each}]" for each in [each for each in extras if each.startswith(module)] or extras[:8])
+    return f"because an optional import of {wanted} failed in {name} {version}, require what that needs, probably {choices}"
+
+
+def callback(error: BaseException) -> str:
+    """The name and the place of the project's function, such as a view, that a package held when it failed."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__) if frame.f_code.co_name != "<module>"]
+    for scope in [frame.f_locals for frame in reversed(frames)]:
+        held = list(scope.values())
+        # Flask has its view in no variable.
+        with contextlib.suppress(Exception):
+            held.append(scope["self"].view_functions[scope["ctx"].request.endpoint])
+        functions = [getattr(each, "__wrapped__", each) for each in held if type(each) is FunctionType]
+        codes = {each.__code__ for each in functions if type(each) is FunctionType and own_code.contains(each.__code__.co_filename)}
+        if len(codes) == 1:
+            code = codes.pop()
+            return f"{code.co_name}() at {own_code.shown(code.co_filename)}:{code.co_firstlineno}"
+    return ""
+
+
+def outside_step(error: "BaseException | None", rule: str) -> str:
+    """For an error that passed through no line of the project. `rule` is the step for its text, if there is one."""
+    function = "" if error is None else callback(error)
+    if rule:
+        return rule + (function and f"; the call was for {function}")
+    where = exit_taken(["^return"])[0]
+    suspect = f"what {function} takes and returns" if function else f"what {where} returns to it" if where else "its settings"
+    return f"check {suspect}, or pin the version that the code was written for"
