@@ -182,6 +182,13 @@ class TerraformOmissions(TerraformCase):
         queue = 'variable "jobs" {}\nresource "aws_sqs_queue" "a" {\nname = var.jobs\nfifo_queue = true\n}'
         self.assertRegex(self.serve(FILES | {"app/queue.tf": queue}).process.output, r"queue \w+ +jobs\.fifo")
 
+    def test_a_blank_in_a_sample_is_filled_only_if_a_resource_needs_the_name(self) -> None:
+        queues = ('variable "jobs" {}\nvariable "spare" {}\nresource "aws_sqs_queue" "a" { name = var.jobs }\n'
+                  'resource "aws_sqs_queue" "b" {\ncount = var.spare == "" ? 0 : 1\nname = var.spare\n}')
+        dev = self.serve(FILES | {"app/queue.tf": queues, "app/terraform.tfvars.example": 'jobs = ""\nspare = ""\n'})
+        self.assertRegex(dev.process.output, r"queue \w+ +jobs")
+        self.assertNotRegex(dev.process.output, r"queue \w+ +spare")
+
     def test_any_error_of_terraform_ends_with_a_step(self) -> None:
         for value, step in (("size", "var.NAME"), ("1 + []", "main.tf is empty, so app runs alone")):
             folder = self.project(FILES | {"main.tf": "", "app/main.tf": MODULE.replace("var.size", value)})

@@ -187,7 +187,8 @@ struct FunctionReader {
       path = buildOutput(for: Expansion.path(relative, besides: file), of: owner, at: location)
     }
     // The build's error already explains why a program is absent.
-    let failedToCompile: Bool = path != nil && built?.failure != nil && [.go, .custom].contains(LambdaRuntime(definition.runtime)?.family)
+    let isCompiled: Bool = [.go, .custom, .java].contains(LambdaRuntime(definition.runtime)?.family)
+    let failedToCompile: Bool = path != nil && built?.failure != nil && isCompiled
     if path == nil, location.string != nil, !location.unresolved.isEmpty, location.text?.includes("://") == false {
       unresolved += location.unresolved
     } else if path.map(expansion.exists) != true, !failedToCompile {

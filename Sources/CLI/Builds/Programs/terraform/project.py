@@ -145,6 +145,8 @@ class Project:
             download.mkdir(exist_ok=True)
             (download / "main.tf").write_text(stub)
             reason = " ".join(self.run(["get"], download, downloads=True).stderr.split("Error:")[-1].split())
+            # These places are in the stub, not in the user's files.
+            reason = reason.replace(' on main.tf line 1: 1: module "download" {', ":").replace('module "download" (main.tf:1)', "it")
         if found := self.installed(download, "download"):
             return found
         raise ProjectError(f"{call.place}: cannot download the module {call.labels[0]} ({reason}); "

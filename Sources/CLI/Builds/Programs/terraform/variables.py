@@ -41,6 +41,12 @@ def uses(project: Project, module: Block, folder: Path, name: str, depth: int = 
     return found
 
 
+def names_resource(project: Project, root: Block, name: str) -> bool:
+    """Whether the variable is the name of a resource that no condition can leave out."""
+    return any(argument in ("name", "bucket", "function_name") and block.kind == "resource"
+               and not {"count", "for_each"} & block.attributes.keys() for block, argument in uses(project, root, project.folder, name, 0))
+
+
 def suitable(project: Project, argument: str) -> str | None:
     if argument in ("runtime", "handler") and len(found := handlers(project)) == 1:
         language, names = found.popitem()
@@ -114,6 +120,9 @@ def supply(project: Project, root: Block) -> list[str]:
         if (value := project.setting(f"var.{name}")) is not None:
             options.append(f"-var={name}={value}")
         elif name not in given and f"TF_VAR_{name}" not in os.environ and "default" not in variable.attributes:
+            # In a sample, an empty string turns something off, or is a blank to fill in.
+            if name in spare and spare[name].literal == "" and names_resource(project, root, name):
+                del spare[name]
             text, source = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, root, variable)
             variable.attributes["default"] = Expression(text, "", variable.place)
             variable.blocks = []
