@@ -3,6 +3,7 @@ from support.serverless import template
 from test_dev_resources import TABLE, Case, resource, sub
 
 OK = {"statusCode": "200"}
+FIRST = "#set($items = $input.path('$.Items'))\n$items[0].id"
 SCAN = sub('{"TableName": "${Table}"}')
 
 
@@ -24,6 +25,8 @@ CASES = {
                 "forbids a mapping to the header X-Amzn-Trace-Id"),
     "/binary": (route("dynamodb:Scan", SCAN, responses={"default": OK | {"contentHandling": "CONVERT_TO_BINARY"}}), 500,
                 "the response is not Base64"),
+    "/first": (route("dynamodb:Scan", SCAN, responses={"default": OK | {"responseTemplates": {"application/json": FIRST}}}), 500,
+               "the response template failed at line 2"),
     "/mock": (route("dynamodb:Scan", "{}", type="mock"), 500, "the mock got no status"),
 }
 

@@ -1,8 +1,9 @@
-// The causes of API_CONFIGURATION_ERROR, each with its remedy. Operators see them; clients get only "Internal server error".
+// Mistakes in a route's mappings, each with its remedy. Operators see them; clients get only "Internal server error".
+import VTL
 
 extension GatewayError {
   /// Whether the cause is one of these, and so names its remedy.
-  public var namesRemedy: Bool { type == .apiConfigurationError && cause != nil }
+  public var namesRemedy: Bool { [.apiConfigurationError, .default5XX].contains(type) && cause != nil }
 
   static let mockWithoutStatus: GatewayError = misconfigured(
     #"the mock got no status; give it a request template like {"statusCode": 200} for the request's Content-Type"#)
@@ -33,6 +34,15 @@ extension GatewayError {
   }
 
   @inline(never)
+  /// The template's own error is left out, because it may quote the request.
+  static func templateFailed(_ failure: RenderError, inRequest: Bool) -> GatewayError {
+    var error: GatewayError = GatewayError(.default5XX, status: 500)
+    error.cause =
+      "the \(inRequest ? "request" : "response") template failed at line \(failure.line), column \(failure.column); "
+      + "correct that expression, or check its input with #if"
+    return error
+  }
+
   private static func misconfigured(_ cause: String) -> GatewayError {
     var error: GatewayError = GatewayError(.apiConfigurationError)
     error.cause = cause

@@ -234,7 +234,7 @@ extension Invocation {
       if error.kind == .unprocessableBody && !(scope is AnsweredInvocation) {
         throw GatewayError(.default4XX, message: "Could not process payload: \(error.reason)", status: 400)
       }
-      throw GatewayError(.default5XX, status: 500)
+      throw .templateFailed(error, inRequest: !(scope is AnsweredInvocation))
     }
   }
 
