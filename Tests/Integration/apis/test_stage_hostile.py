@@ -2,6 +2,7 @@
 import gzip
 import json
 import unittest
+import urllib.parse
 
 from support.stages import REST, document, to
 from test_stages import StageTestCase
@@ -22,6 +23,9 @@ class Hostile(StageTestCase):
             "/checked": {"post": to(port, "/echo")}, "/plain": {"get": to(port, "/echo")},
             "/language": {"get": to(port, "/echo", "http", requestParameters=mapped(l=language), cacheKeyParameters=[language], responses=PASSED)},
             "/copied": {"get": to(port, "/echo", "http", responses={"default": {"statusCode": "200", "responseTemplates": {JSON[1]: copied}}})},
+            "/spaced": {"get": to(port, "/echo?in=${stageVariables.text}")},
+            "/mapped": {"get": to(port, "/echo", requestParameters=mapped(text="stageVariables.text"))},
+            "/host": {"get": to(port, "/echo", host="127.0.0.1${stageVariables.text}")},
             "/secret": {"get": to(port, "/echo", requestParameters=mapped(key="stageVariables.apiKey", l=language))},
         }, request_validators={"body": {"validateRequestBody": True}})
         for operations in rest["paths"].values():
@@ -33,7 +37,7 @@ class Hostile(StageTestCase):
             "/me": {"get": to(port, "/echo", "http", requestParameters=mapped(u="method.request.header.X-User"), responses=PASSED)},
             "/tenant": {"get": to(port, "/echo", payloadFormatVersion="1.0", requestParameters={"append:querystring.t": "$request.header.t"})}})
         http["paths"]["/me"]["get"]["parameters"].append({"name": "X-User", "in": "header", "schema": {"type": "string"}})
-        stages = {"dev": {"remap_headers": False}, "kept": {"cache": {}},
+        stages = {"dev": {"remap_headers": False, "variables": {"text": " HTTP/1.0 b"}}, "kept": {"cache": {}},
                   "shared": {"methods": {"GET /secret": {"http_cache": {}}}, "variables": {"apiKey": SECRET}}}
         return {"rest": (rest, {**REST, "stages": stages}), "http": (http, {"protocol": "http", "stages": {"kept": {"cache": {}}}})}
 
@@ -71,6 +75,11 @@ class Hostile(StageTestCase):
 
     def test_no_template_speaks_for_the_connection(self):
         self.assertNotIn("t1", self.to("rest", "/dev/copied?c=" + ",".join(f"t{n}" for n in range(100))).get("connection") or "")
+
+    def test_spaces_in_a_variable_do_not_end_the_request_target(self):
+        self.assertEqual(self.to("rest", "/dev/spaced").body, b"/echo?in=%20HTTP/1.0%20b")
+        self.assertEqual(urllib.parse.unquote_plus(self.to("rest", "/dev/mapped").body.decode()), "/echo?text= HTTP/1.0 b")
+        self.assertEqual(self.to("rest", "/dev/host").status, 500)
 
     def test_the_key_of_an_entry_shows_no_variable(self):
         shown = self.gateway.admin(f"/cache?url=http://127.0.0.1:{self.gateway.port()}/shared/secret").text

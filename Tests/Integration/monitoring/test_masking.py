@@ -49,7 +49,7 @@ ROUTES = {
 
 
 def settings():
-    variables = {"hookToken": "hush-variable", "pwd": "hush", "database": "postgres://app:hush@db.test/shown"}
+    variables = {"hookToken": "hush a/variable", "pwd": "hush", "database": "postgres://app:hush@db.test/shown"}
     return deployers.settings(
         "a", [],
         apis=[{"name": "plain", "hosts": ["plain.test"], "routes": ROUTES},

@@ -147,9 +147,10 @@ extension StageDefinition {
       if !MappingSource.isVariable(entry.name) || entry.name.utf8.count > 64 {
         faults.append(StageFault(path: "\(path)/\(entry.name)", reason: "a variable's name has 1 to 64 letters, digits and _"))
       }
-      // Same guide, "Setting up stage variables": [A-Za-z0-9-._~:/?#&=,]+.
-      if entry.value.utf8.count > 512 || !entry.value.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) {
-        faults.append(StageFault(path: "\(path)/\(entry.name)", reason: "a variable's value has at most 512 visible ASCII characters"))
+      // Same guide, "Setting up stage variables": [A-Za-z0-9-._~:/?#&=,]+. The service's error message also lists the space.
+      if entry.value.utf8.count > 512 || !entry.value.utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7F }) {
+        let reason: String = "a variable's value has at most 512 visible ASCII characters or spaces; shorten or encode it"
+        faults.append(StageFault(path: "\(path)/\(entry.name)", reason: reason))
       }
     }
     return faults

@@ -19,7 +19,7 @@ import Testing
 
   @Test func eachFaultIsToldWithItsWay() throws {
     var stage = StageDefinition(name: "a b")
-    stage.variables = ["a-b": "c", "d": "e f"]
+    stage.variables = ["a-b": "c", "d": "e\tf", "g": "h i"]
     stage.canary = .init(percentTraffic: 101)
     stage.canary?.variableOverrides = ["": "x"]
     stage.methodSettings = ["GET /pet": .init()]

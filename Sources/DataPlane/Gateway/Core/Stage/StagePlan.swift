@@ -168,8 +168,9 @@ public final class StagePlan: Sendable {
     gateway = GatewayIdentity(apiID: apiID[...], traceID: [])
     stageName = Array(identity.stage.utf8)
     variableGroups = FieldGroups(variables.map { MessageField($0.name, $0.value) })
-    secrets = variables.filter { SecretName.matches($0.name) && $0.value.utf8.count >= 4 }.flatMap { variable in
-      [Array(variable.value.utf8), Array(QueryText.write([MessageField("", variable.value)]).dropFirst())]
+    secrets = variables.filter { SecretName.matches($0.name) && $0.value.utf8.count >= 4 }.flatMap { variable -> [[UInt8]] in
+      let inURI: [[UInt8]] = variable.value.contains(" ") ? [Array(variable.value.replacing(" ", with: "%20").utf8)] : []
+      return [Array(variable.value.utf8), Array(QueryText.write([MessageField("", variable.value)]).dropFirst())] + inURI
     }
   }
 
