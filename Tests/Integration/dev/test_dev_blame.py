@@ -146,6 +146,8 @@ def constructed(event):
     __import__("elder").load(Item)
 def optional(event):
     from wire import Socket
+def dotted(event):
+    import datetime.datetime
 def fresh(event):
     try:
         table("users").get_item(Key={"id": "new"})["Item"]
@@ -164,6 +166,7 @@ def match(text): raise TypeError("expected string or bytes-like object")  # as r
 """
 STEPS: dict[str, str] = {
     "fresh": "/fresh 201",
+    "dotted": "write `from datetime import NAME`",
     "unforeseen": "if `zone` must not be None: because nothing sets SHOP_ZONE",
     "constructed": 'take the arguments that elder passes in `kind(name="a")`',
     "optional": "probably wire[fast]",

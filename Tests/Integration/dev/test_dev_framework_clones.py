@@ -193,6 +193,26 @@ class Clones(BuildCase):
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("cannot derive an IAM policy", dev.process.output)
 
+    def test_chalice_runs_without_the_policy_of_a_role_but_not_without_that_of_its_api(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        settings = {"version": "2.0", "app_name": "shop", "autogen_policy": False}
+        code = {"app.py": "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"}
+        dev = self.serve(code | {".chalice/config.json": settings})
+        self.assert_body(dev, "1", "/api/a")
+        self.assertIn(".chalice/policy-dev.json is absent", dev.process.output)
+        protected = settings | {"api_gateway_policy_file": "callers.json"}
+        self.assertIn("callers.json", self.failure(code | {".chalice/config.json": protected}).splitlines()[-1])
+
+    def test_a_cdk_script_in_a_subfolder_imports_from_the_project(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "aws_cdk", "2.0")
+        files = {"cdk.json": {"app": "python infra/app.py"}, "requirements.txt": "aws-cdk==2.0", "infra/app.py": "import infra.stack",
+                 "infra/stack.py": "raise ValueError('it was imported')"}
+        self.assertIn("pass --env PYTHONPATH=.", self.failure(files))
+        followed = command("dev", "--env", "PYTHONPATH=.", folder=self.project(files), environment=self.environment, seconds=60)
+        self.assertIn("failed: ValueError: it was imported", followed.stderr)
+        self.assertIn("failed: ValueError: it was imported", self.failure(files | {"pyproject.toml": "[build-system]"}))
+
     def test_an_application_behind_serverless_wsgi_gets_the_stage_that_its_address_has(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "serverless_wsgi", "3.0", code=ADAPTER)

@@ -42,6 +42,7 @@ struct FrameworkTools {
     // Chalice and Zappa would replace these with the values in their settings.
     environment["TIDEGATE_GIVEN_VARIABLES"] = project.variables.keys.sorted().joined(separator: " ")
     environment.merge(aws) { $1 }
+    if let hooks = aws["PYTHONPATH"], let given = project.variables["PYTHONPATH"] { environment["PYTHONPATH"] = "\(hooks):\(given)" }
     for name in ["AWS_REGION", "AWS_DEFAULT_REGION"] { environment[name] = project.defaultRegion }
     environment["PYTHONDONTWRITEBYTECODE"] = "1"
   }

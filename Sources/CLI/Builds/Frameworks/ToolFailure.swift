@@ -175,13 +175,16 @@ struct ToolFailure {
     return Set(matches.map { match in String(match.split { "'\"".contains($0) }[1]) }).sorted()
   }
 
-  /// For a module that is beside the file that imports it, where Python does not search.
+  /// For a module that is beside the file that imports it or in the project's folder, where Python does not search.
   private func siblingAdvice(for line: String) -> String? {
     let parts: [String] = line.components(separatedBy: "'")
     guard parts.count > 2, parts[0] == "ModuleNotFoundError: No module named ", let place, place.contains("/") else { return nil }
     let path: [String] = place.components(separatedBy: "/").dropLast() + [parts[1]]
     let file: String = "\(folder)/\(path.joined(separator: "/")).py"
-    guard BuildFiles.exists(file), !files.contains(file) else { return nil }
+    guard BuildFiles.exists(file), !files.contains(file) else {
+      let isInProject: Bool = BuildFiles.isFolder("\(folder)/\(parts[1])") || BuildFiles.exists("\(folder)/\(parts[1]).py")
+      return isInProject ? "if the project's own \(Shown.text(parts[1])) is meant, pass --env PYTHONPATH=. or else list its package" : nil
+    }
     return "\(ToolFailure.siblingStep), \(Shown.text(path.joined(separator: ".")))"
   }
 

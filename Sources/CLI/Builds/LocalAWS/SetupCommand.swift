@@ -37,6 +37,9 @@ public struct SetupCommand {
     if error.range(of: "(?i)already ?(exists|owned)|(Username|Resource)Exists", options: .regularExpression) != nil {
       return "local data survives a restart, so leave out this --setup if it has run before"
     }
+    if error.range(of: "(?i)no such file or dir", options: .regularExpression) != nil {
+      return "create that file, or correct its path, which starts in the folder where you run `dev`"
+    }
     return FailureAdvice.text(for: error)
   }
 

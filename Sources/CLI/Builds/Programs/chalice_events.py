@@ -13,6 +13,8 @@ package: "Any" = importlib.import_module("chalice.package")
 cli: "Any" = importlib.import_module("chalice.cli")
 policy: "Any" = importlib.import_module("chalice.policy")
 derive_policy: "Any" = policy.policy_from_source_code
+policy_generator: "Any" = getattr(importlib.import_module("chalice.deploy.deployer"), "PolicyGenerator", None)
+read_policy: "Any" = getattr(policy_generator, "handle_filebasediampolicy", None)
 generate_function: "Any" = getattr(package.SAMTemplateGenerator, "_generate_lambdafunction", None)
 load_application: "Any" = cli.CLIFactory.load_chalice_app
 
@@ -57,6 +59,18 @@ def derive_policy_or_warn(source: str) -> object:
         return derive_policy("")
 
 
+def read_policy_or_warn(generator: object, settings: object, role_policy: "Any") -> None:
+    """Only for a role's policy. Chalice reads the resource policy that protects an API in another step."""
+    if os.path.exists(role_policy.filename):
+        read_policy(generator, settings, role_policy)
+        return
+    print(f"warning: {os.path.relpath(role_policy.filename)} is absent, so the role allows no calls of the code; before you deploy, "
+          'create it, or name yours as "iam_policy_file" in .chalice/config.json', file=sys.stderr)
+    role_policy.document = derive_policy("")
+
+
+if read_policy:
+    policy_generator.handle_filebasediampolicy = read_policy_or_warn
 policy.policy_from_source_code = derive_policy_or_warn
 package.SAMTemplateGenerator._generate_s3bucketnotification = add_notification
 package.SAMTemplateGenerator._generate_lambdafunction = add_function

@@ -68,6 +68,14 @@ def run_command(run: "Any", args: "Any", *rest: object, **options: "Any") -> "An
     return subprocess.CompletedProcess(args, 0)
 
 
+def add_own_package() -> None:
+    """uv and Poetry install a project that has a build system from its folder. It comes last, so that it hides nothing."""
+    with contextlib.suppress(OSError), open("pyproject.toml", "rb") as manifest:
+        if b"[build-system]" in manifest.read():
+            sys.path += [os.path.abspath(folder) for folder in ("src", ".")]
+
+
+add_own_package()
 if hasattr(sys, "addaudithook"):  # Since Python 3.8.
     sys.addaudithook(notice)
 hidden = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
