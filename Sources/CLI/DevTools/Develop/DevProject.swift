@@ -62,7 +62,8 @@ struct DevProject {
       let isTemplate: Bool = StackDefinition.isTemplate(root)
       try reader.read((isTemplate ? [file] : []) + options.siblings, evaluations: options.project.evaluations)
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
-      notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices).filter { [notices] in !notices.contains($0) }
+      var seen: Set<String> = Set(notices)
+      notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices).filter { seen.insert($0).inserted }
       let stacks: [Served] = reader.stacks.compactMap {
         stack($0, isMain: $0.settings.template == file && !reader.stacks.contains(where: \.isServed))
       }
