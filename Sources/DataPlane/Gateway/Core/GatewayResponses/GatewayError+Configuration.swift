@@ -33,8 +33,8 @@ extension GatewayError {
     return misconfigured("API Gateway forbids a mapping to \(isHeaderName ? "the header " + name : "a header of this name"); remove it")
   }
 
-  @inline(never)
   /// The template's own error is left out, because it may quote the request.
+  @inline(never)
   static func templateFailed(_ failure: RenderError, inRequest: Bool) -> GatewayError {
     var error: GatewayError = GatewayError(.default5XX, status: 500)
     error.cause =
@@ -43,6 +43,7 @@ extension GatewayError {
     return error
   }
 
+  @inline(never)
   private static func misconfigured(_ cause: String) -> GatewayError {
     var error: GatewayError = GatewayError(.apiConfigurationError)
     error.cause = cause
