@@ -148,14 +148,11 @@ class FirstCalls(Case):
 
     def test_the_server_starts_before_a_handler_creates_its_client(self):
         code = "import boto3\ndef handler(event, context): return 1\ndef later(): boto3.resource('dynamodb')"
-        script = "import '@aws-sdk/client-s3'; export const handler = async () => 1;"
-        for runtime in ({}, {"Runtime": "nodejs20.x"}):
-            files = {"src/index.mjs": script, "src/node_modules/@aws-sdk/client-s3/index.js": ""} if runtime else {"src/index.py": code}
-            stack = template(Hello=python())
-            stack["Resources"]["Hello"]["Properties"] |= runtime | {"Handler": "index.handler"}
-            dev = self.serve(files | {"template.yaml": stack}, TIDEGATE_MINISTACK_PYTHON="/bin/false")
-            self.assertEqual(dev.get("/hello").status, 200, dev.process.output)
-            dev.wait_for("cannot start the local AWS server")
+        files = {"src/index.py": code, "template.yaml": template(Hello=python())}
+        files["template.yaml"]["Resources"]["Hello"]["Properties"]["Handler"] = "index.handler"
+        dev = self.serve(files, TIDEGATE_MINISTACK_PYTHON="/bin/false")
+        self.assertEqual(dev.get("/hello").status, 200, dev.process.output)
+        dev.wait_for("cannot start the local AWS server")
 
     def test_only_one_start_waits_for_a_silent_server(self):
         self.serve(project() | {"src/probe.py": SILENT_SERVER})

@@ -8,8 +8,6 @@ const ENTRIES_MAX = 200;
 const SOURCE_BYTES_MAX = 100000;
 // Shortly before the gateway times out.
 const CALL_MILLISECONDS = 25000;
-// Half of the time in which a function must start.
-const SERVER_MILLISECONDS = 5000;
 const root = fs.realpathSync(process.env.LAMBDA_TASK_ROOT);
 const shown = new Set();
 const maps = new Map();
@@ -207,25 +205,6 @@ function safely(action) {
     // An error's properties can be anything, and a hint must never change the call's result.
   }
 }
-
-// Starts the local AWS server while the code loads. During a call, that start would use up the function's timeout.
-function awaitServer() {
-  const { AWS_ENDPOINT_URL: url, AWS_ENDPOINT_URL_LAMBDA: lambda, TIDEGATE_AWS_REDIRECT: ports } = process.env;
-  const marker = `${__dirname}/server-was-awaited`;
-  // Only `dev` has an endpoint for Lambda. `invoke` could end before the server is installed.
-  if (timer || !lambda || url !== `http://127.0.0.1:${parseInt(ports, 10)}` || fs.existsSync(marker)) return;
-  const probe = "http.request(process.argv[1], { method: 'POST' }, () => process.exit()).end('{}')";
-  const timeout = Math.max(1, Math.round(SERVER_MILLISECONDS - process.uptime() * 1000));
-  // `require` is synchronous, and only another process can be waited for.
-  require('child_process').spawnSync(process.execPath, ['-e', probe, `${url}/_tidegate/ready`], { env: {}, timeout });
-  fs.writeFileSync(marker, '');
-}
-
-const loadScript = require.extensions['.js'];
-require.extensions['.js'] = function (loaded, file) {
-  if (/\/(@aws-sdk\/client-(?!lambda|apigatewaymanagementapi|sts|sso)|aws-sdk\/)/.test(file)) safely(awaitServer);
-  return loadScript.call(this, loaded, file);
-};
 
 const { destroy } = net.Socket.prototype;
 net.Socket.prototype.destroy = function (error, ...rest) {
