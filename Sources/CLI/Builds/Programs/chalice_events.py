@@ -11,9 +11,10 @@ if TYPE_CHECKING:
 sys.path[:] = filter(None, sys.path)
 package: "Any" = importlib.import_module("chalice.package")
 cli: "Any" = importlib.import_module("chalice.cli")
-policy: "Any" = importlib.import_module("chalice.policy")
-derive_policy: "Any" = policy.policy_from_source_code
-policy_generator: "Any" = getattr(importlib.import_module("chalice.deploy.deployer"), "PolicyGenerator", None)
+# A release without these internals still packages the application.
+policy: "Any" = sys.modules.get("chalice.policy")
+derive_policy: "Any" = getattr(policy, "policy_from_source_code", None)
+policy_generator: "Any" = getattr(sys.modules.get("chalice.deploy.deployer"), "PolicyGenerator", None)
 read_policy: "Any" = getattr(policy_generator, "handle_filebasediampolicy", None)
 generate_function: "Any" = getattr(package.SAMTemplateGenerator, "_generate_lambdafunction", None)
 load_application: "Any" = cli.CLIFactory.load_chalice_app
@@ -69,9 +70,10 @@ def read_policy_or_warn(generator: object, settings: object, role_policy: "Any")
     role_policy.document = derive_policy("")
 
 
-if read_policy:
-    policy_generator.handle_filebasediampolicy = read_policy_or_warn
-policy.policy_from_source_code = derive_policy_or_warn
+if derive_policy:
+    policy.policy_from_source_code = derive_policy_or_warn
+    if read_policy:
+        policy_generator.handle_filebasediampolicy = read_policy_or_warn
 package.SAMTemplateGenerator._generate_s3bucketnotification = add_notification
 package.SAMTemplateGenerator._generate_lambdafunction = add_function
 cli.CLIFactory.load_chalice_app = load_explaining
