@@ -5,9 +5,9 @@ import unittest
 import zipfile
 
 import test_dev_clones as clones
-from support.harness import ROOT, free_port, full_only
+from support.harness import free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import FRAMEWORKS, Dev, command, function, template, write
+from support.serverless import FRAMEWORKS, WITH_CHALICE, Dev, command, function, template, write
 from test_build import python, requiring, versions
 from test_generated_projects import FLASK
 
@@ -30,7 +30,7 @@ class Samples(BuildCase):
 
     @full_only
     def test_chalice_uses_the_sample(self) -> None:
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         files = {"api/.chalice/config.json.template": json.dumps({"version": "2.0", "app_name": "shop"}),
                  "api/app.py": "import chalice\napp = chalice.Chalice('shop')\n@app.route('/hello')\ndef hello(): return 'hi'"}
         self.assert_body(self.serve(files), "hi", "/api/hello")

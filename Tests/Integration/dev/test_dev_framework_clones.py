@@ -2,9 +2,9 @@
 import json
 import unittest
 
-from support.harness import ROOT, free_port, full_only
+from support.harness import free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import FRAMEWORKS, Dev, command, get, returning, template, write
+from support.serverless import FRAMEWORKS, WITH_CHALICE, Dev, command, get, returning, template, write
 from test_build import python
 from test_dev_projects import application
 
@@ -181,20 +181,20 @@ class Clones(BuildCase):
     def test_the_env_option_overrides_the_settings_while_chalice_imports_the_application(self) -> None:
         files = {".chalice/config.json": {"version": "2.0", "app_name": "shop", **VARIABLES},
                  "app.py": WORDS + "import chalice\napp = chalice.Chalice('shop')\n@app.route('/' + WORDS)\ndef show(): return WORDS"}
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         with Dev(self.project(files), "--env", "FIRST=given", environment=self.environment) as dev:
             self.assert_body(dev, "given-kept", "/api/given-kept")
 
     def test_an_application_runs_although_chalice_cannot_derive_its_policy(self) -> None:
         code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
         code += "try:\n import chalice.analyzer\n chalice.analyzer.SymbolTableTypeInfer.visit_Return = None\nexcept ImportError: pass"
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         dev = self.serve({".chalice/config.json": {"version": "2.0", "app_name": "shop"}, "app.py": code})
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("cannot derive an IAM policy", dev.process.output)
 
     def test_chalice_runs_without_the_policy_of_a_role_but_not_without_that_of_its_api(self) -> None:
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         settings = {"version": "2.0", "app_name": "shop", "autogen_policy": False}
         code = {"app.py": "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"}
         dev = self.serve(code | {".chalice/config.json": settings})

@@ -4,7 +4,7 @@ import unittest
 
 from support.harness import ROOT, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import FRAMEWORKS, command, template
+from support.serverless import FRAMEWORKS, WITH_CHALICE, command, template
 from test_build import python, versions
 from test_dev_framework_clones import ASSET
 from test_generated_projects import FLASK
@@ -137,7 +137,7 @@ class Frameworks(BuildCase):
         return command("dev", folder=self.project(files), environment=self.environment).stderr
 
     def chalice(self, table_name: str, code: str = CHALICE) -> dict[str, object]:
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         settings = {"version": "2.0", "app_name": "shop", "environment_variables": {"TABLE": table_name}}
         return {".chalice/config.json": settings, "app.py": code}
 

@@ -5,7 +5,7 @@ import unittest
 
 from support.harness import ROOT, free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import FRAMEWORKS, Dev, command, get, returning, write
+from support.serverless import FRAMEWORKS, WITH_CHALICE, Dev, command, get, returning, write
 
 # Writes what the CDK would, so that the tests of the protocol need no CDK.
 SYNTHESIZER = """
@@ -126,7 +126,7 @@ class Tools(BuildCase):
 
     @full_only
     def test_chalice(self) -> None:
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         stages = {"beta": {"api_gateway_stage": "api", "environment_variables": {"WORD": "a"}}}
         files = {".chalice/config.json": {"version": "2.0", "app_name": "shop", "stages": stages}, "app.py": CHALICE,
                  "vendor/bundled.py": "WORD = 'b'"}
@@ -139,7 +139,7 @@ class Tools(BuildCase):
 
     @full_only
     def test_several_chalice_applications_are_served_together(self) -> None:
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         files: dict[str, object] = {}
         for name in "ab":
             variables = {"WORD": name, "TABLE": "${var.table}" if name == "b" else ""}
@@ -153,7 +153,7 @@ class Tools(BuildCase):
 
     @full_only
     def test_an_application_that_fails_to_load_gets_a_next_step(self) -> None:
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         wrapped = "try: raise OSError(111, os.strerror(111))\nexcept OSError as error: raise RuntimeError() from error"
         absent = "import boto3\nboto3.client('ssm').get_parameters(Names=['word'])['Parameters'][0]"
         for code, advice in {wrapped: "start it, and put its address into the project's settings", "1 / 0": "app.py:2: correct `1 / 0`",
@@ -163,7 +163,7 @@ class Tools(BuildCase):
 
     @full_only
     def test_setup_provides_what_an_application_reads_when_it_loads(self) -> None:
-        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        self.environment |= WITH_CHALICE
         reader = "import boto3\nWORD = boto3.client('ssm').get_parameters(Names=['word'])['Parameters']\n"
         reader += "if not WORD:\n    raise LookupError('no word')\nWORD = WORD[0]['Value']"
         files = {".chalice/config.json": {"version": "2.0", "app_name": "shop", "environment_variables": {"WORD": "a"}},

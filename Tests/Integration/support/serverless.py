@@ -13,6 +13,7 @@ TOKEN = "an-admin-token-for-tests"
 AUTHORIZED = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
 # Has awslambdaric, boto3 and the frameworks, so that no test installs anything.
 FRAMEWORKS = ROOT / "var/frameworks/venv"
+WITH_CHALICE = {"VIRTUAL_ENV": str(ROOT / "var/test/venv")}
 WITH_FRAMEWORKS = {"PATH": f"{FRAMEWORKS}/bin:{os.environ['PATH']}"}
 
 
