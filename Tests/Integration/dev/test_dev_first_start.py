@@ -100,17 +100,25 @@ def build_wheel(folder, *others):
             self.assertNotIn("another version of dock", dev.process.output)
             dev.wait_for("seem to be for macOS, so they are left out: dock, menus;")
 
-    def test_an_old_npm_lock_file_does_not_wait_for_an_unreachable_registry(self) -> None:
+    def test_npm_does_not_wait_for_an_unreachable_registry(self) -> None:
         self.npm.publish("left", "1.0.0")
-        for registry, status in ((f"http://127.0.0.1:{free_port()}", 500), (self.npm.url, 200)):
+        closed = f"http://127.0.0.1:{free_port()}"
+        for registry, status, is_locked in ((closed, 500, True), (closed, 500, False), (self.npm.url, 200, True)):
             self.environment["npm_config_registry"] = registry
             left = {"version": "1.0.0", "resolved": registry + "/left/-/left-1.0.0.tgz"}
+            lock = {"src/package-lock.json": {"lockfileVersion": 1, "dependencies": {"left": left}}} if is_locked else {}
             dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("left"),
-                              "src/package.json": {"dependencies": {"left": "1"}},
-                              "src/package-lock.json": {"lockfileVersion": 1, "dependencies": {"left": left}}})
+                              "src/package.json": {"dependencies": {"left": "1"}}, **lock})
             self.assertEqual(dev.get("/hello").status, status)
             for text in (f"npm cannot reach {registry};", "--offline"):
                 self.assertEqual(text in dev.process.output, status == 500, dev.process.output)
+
+    def test_a_scope_keeps_its_registry_while_the_default_one_is_unreachable(self) -> None:
+        self.npm.publish("@shop/left", "1.0.0")
+        self.environment["npm_config_registry"] = f"http://127.0.0.1:{free_port()}"
+        dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("@shop/left"),
+                          "src/package.json": {"dependencies": {"@shop/left": "1"}}, "src/.npmrc": f"@shop:registry={self.npm.url}"})
+        self.assert_body(dev, "@shop/left@1.0.0")
 
     def test_a_crash_of_npm_with_exit_code_0_fails_the_build(self) -> None:
         write(self.wheels, {"npm": "#!/bin/sh\necho 'npm error Exit handler never called!'"})

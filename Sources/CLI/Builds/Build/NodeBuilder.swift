@@ -85,7 +85,8 @@ struct NodeBuilder {
   func install(_ names: [String]) throws -> String {
     try context.install(names.joined(separator: " "), kind: "node", key: [NodePackage.nodeIdentity] + names) {
       try BuildFiles.write("{}", to: $0 + "/package.json")
-      try context.run(ExternalCommand(["npm", "install"] + NodeInstaller.npmOptions(settings: [], context) + names, in: $0))
+      let options: [String] = NpmOptions(settings: [], context: context).arguments(in: $0)
+      try context.run(ExternalCommand(["npm", "install"] + options + names, in: $0))
     } + "/node_modules"
   }
 

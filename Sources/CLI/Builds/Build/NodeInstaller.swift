@@ -8,7 +8,6 @@ struct NodeInstaller {
   private static let refusals: [String] = ["EUSAGE", "_LOCKFILE", "lockfile needs to be updated", "YN0028", "lockfile is frozen"]
   /// A file in an installation that says why it does not follow the lock file.
   private static let problemFile: String = "/.unlocked"
-  private static let quickRetries: [String] = ["--fetch-retry-mintimeout=100", "--fetch-retry-maxtimeout=1000"]
   /// They may hold the token of a registry.
   static let settingsNames: [String] = [".npmrc", ".yarnrc", ".yarnrc.yml", "bunfig.toml"]
 
@@ -33,17 +32,6 @@ struct NodeInstaller {
     declarations = [manifest, manifest["pnpm"] ?? .null, manifest["workspaces"] ?? .null, pnpm ?? .null]
     lock = NodeLock(in: root, declared: declared)
     tool = lock?.tool ?? declared ?? (pnpm?.objectValue == nil ? .npm : .pnpm)
-  }
-
-  /// npm waits 70 seconds for an unreachable registry. `dev` retries sooner, unless the user has configured the retries.
-  static func npmOptions(settings: [String], _ context: BuildContext) -> [String] {
-    let environment: [String: String] = ProcessInfo.processInfo.environment
-    let files: [String] = settings + [environment["npm_config_userconfig"] ?? (environment["HOME"] ?? "") + "/.npmrc"]
-    let isConfigured: Bool =
-      files.contains { BuildFiles.text($0)?.contains("fetch-retr") == true }
-      || environment.keys.contains { $0.lowercased().contains("fetch_retr") }
-    return ["--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error"]
-      + (context.isProduction || isConfigured ? [] : quickRetries)
   }
 
   /// - Returns: the folder of the cache that stands for `root`.
@@ -108,8 +96,10 @@ struct NodeInstaller {
         try BuildFiles.write(portableManifest(of: folder, for: tool, isFrozen: isFrozen).text(), to: target + folder + "/package.json")
       }
       var arguments: [String] = [program] + tool.installOptions(isFrozen: isFrozen, withDevelopment: withDevelopment)
-      if tool == .npm { arguments += NodeInstaller.npmOptions(settings: settings, context) + (locals.isEmpty ? [] : ["--install-links"]) }
-      if arguments.contains(NodeInstaller.quickRetries[0]), isCutOff(in: target) { arguments.append("--offline") }
+      if tool == .npm {
+        arguments += NpmOptions(settings: settings, context: context).arguments(in: target, needsRegistry: needs)
+        arguments += locals.isEmpty ? [] : ["--install-links"]
+      }
       var hasCrashed: Bool = false
       try context.run(
         ExternalCommand(arguments, in: target, adding: ["NODE_ENV": "", "YARN_NODE_LINKER": "node-modules", "NO_COLOR": "1"])
@@ -133,7 +123,6 @@ struct NodeInstaller {
       if tool == .modernYarn { BuildFiles.remove(target + "/yarn.lock") }
       return try run("npm", as: .npm, isFrozen: false)
     }
-    let published: [JSONMember] = dependencies.map(\.package).filter { NodeLock.isRange($0.value) && workspace?.folders[$0.name] == nil }
     if let lock, let absent = published.first(where: { !lock.covers($0) }) {
       try depart("does not match package.json for \(Shown.text(absent.name)); run `\(program) install`")
     } else if lock != nil, locals.isEmpty {
@@ -147,19 +136,10 @@ struct NodeInstaller {
     }
   }
 
-  /// Whether the registry of a version 1 lock file is unreachable. npm would silently try each package in turn, for many minutes.
-  private func isCutOff(in target: String) -> Bool {
-    guard let lock, lock.mentions(#""lockfileVersion":1"#) else { return false }
-    var ping: ExternalCommand = ExternalCommand(["npm", "ping"] + NodeInstaller.npmOptions(settings: settings, context), in: target)
-    ping.timeoutSeconds = 30
-    var registry: String?
-    _ = try? ping.run { line in
-      guard let start = line.range(of: "request to "), let end = line[start.upperBound...].range(of: "/-/ping") else { return }
-      registry = String(line[start.upperBound..<end.lowerBound])
-    }
-    guard let registry else { return false }
-    context.progress("warning: npm cannot reach \(registry); check the network or npm's `registry` setting, and start again")
-    return lock.mentions(registry)
+  /// Packages with a scope may have a registry of their own.
+  private func needs(_ registry: String) -> Bool {
+    if let lock, lock.tool == .npm { return lock.mentions(registry) }
+    return published.contains { !$0.name.hasPrefix("@") }
   }
 
   // MARK: Manifests
@@ -168,6 +148,10 @@ struct NodeInstaller {
     manifests.keys.sorted().flatMap { folder in
       NodePackage.sections(withDevelopment: true).flatMap { manifests[folder]?[$0]?.objectValue ?? [] }.map { (folder, $0) }
     }
+  }
+
+  private var published: [JSONMember] {
+    dependencies.map(\.package).filter { NodeLock.isRange($0.value) && workspace?.folders[$0.name] == nil }
   }
 
   /// The folders and archives that are dependencies but not members of the workspace.
