@@ -28,6 +28,21 @@ class AddedRoutes(unittest.TestCase):
                 self.assertEqual(dev.get("/dev/hello").status, status, dev.process.output)
                 self.assertEqual("adds routes to another stack's API" in dev.process.output, status == 200)
 
+    def test_a_nested_stack_adds_them(self) -> None:
+        base = {"Resources": {"Api": resource("ApiGateway::RestApi", Name="base")},
+                "Outputs": {"Id": {"Value": {"Ref": "Api"}, "Export": {"Name": "api"}}}}
+        mock = {"Type": "MOCK", "RequestTemplates": {"application/json": '{"statusCode": 200}'},
+                "IntegrationResponses": [{"StatusCode": "200"}]}
+        api = {"RestApiId": {"Ref": "Api"}}
+        path = resource("ApiGateway::Resource", **api, ParentId="root", PathPart="hello")
+        method = resource("ApiGateway::Method", **api, ResourceId={"Ref": "Path"}, HttpMethod="GET", AuthorizationType="NONE",
+                          Integration=mock, MethodResponses=[{"StatusCode": "200"}])
+        nested = resource("CloudFormation::Stack", TemplateURL="inner.json", Parameters={"Api": {"Fn::ImportValue": "api"}})
+        files = {"base.json": base, "template.json": {"Resources": {"Inner": nested}},
+                 "inner.json": {"Parameters": {"Api": {"Type": "String"}}, "Resources": {"Path": path, "Get": method}}}
+        with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
+            self.assertEqual(dev.get("/default/hello").status, 200, dev.process.output)
+
 
 class Definitions(Case):
     def test_a_function_exports_an_api_and_cannot_change_it(self) -> None:

@@ -7,14 +7,15 @@ import Runtime
 struct SharedAPIs {
   let stacks: [ProjectStack]
 
-  /// The logical ids in `stack` of those that are known to have no such protection.
+  /// The names in `values` of those in `stack` that are known to have no such protection.
   func unprotected(in stack: ProjectStack) -> [String] {
     guard !stacks.contains(where: \.definition.firewall.concernsOtherStack) else { return [] }
     let owners: [StackDefinition] = stacks.map(\.definition).filter { owner in
       owner.firewall.associations.isEmpty && owner.findings.allSatisfy { $0.kind == .warning }
     }
     let names: [String] = owners.flatMap(\.apis).filter(SharedAPIs.isOpen).map { StackDefinition.API.externalName(of: $0.id) }
-    return stack.definition.apis.map(\.logicalID).filter { names.contains($0) }
+    // A logical id in a nested stack begins with that stack's.
+    return names.filter { name in stack.definition.apis.contains { $0.logicalID == name || $0.logicalID.hasSuffix("." + name) } }
   }
 
   private static func isOpen(_ api: StackDefinition.API) -> Bool {
