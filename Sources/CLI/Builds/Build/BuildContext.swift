@@ -20,6 +20,8 @@ public final class BuildContext {
   /// Each repeats an installation on another thread, and returns whether its index works again.
   var retries: [@Sendable () -> Bool] = []
   public private(set) var notices: [String] = []
+  /// How many installations have started in this pass.
+  private(set) var installations: Int = 0
   /// The files and folders whose edits call for another pass.
   var inputs: Set<String> = []
   /// Functions often share their code, so each answer is computed once in a pass.
@@ -81,6 +83,7 @@ public final class BuildContext {
     do {
       return try cache.entry(kind, key: key) {
         progress("Installing \(title)")
+        installations += 1
         try fill($0)
       }
     } catch {

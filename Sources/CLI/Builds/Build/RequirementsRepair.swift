@@ -93,6 +93,7 @@ struct RequirementsRepair {
     var failures: [String: InstallationFailure] = [:]
     var warnings: [String: String] = [:]
     for number in 1...RequirementsRepair.attemptsMax {
+      let installationsBefore: Int = context.installations
       do {
         let folder: String = try attempt(list)
         for text in warnings.values.sorted() { context.note("warning: \(BuildFiles.shown(list.file)) is installed \(text)") }
@@ -126,6 +127,8 @@ struct RequirementsRepair {
           throw error
         }
         if list.names.allSatisfy(\.isEmpty) { break }
+        // A failure that is remembered from an earlier pass printed nothing.
+        guard context.installations > installationsBefore else { continue }
         context.progress("  that failed; trying again \(change)")
         // It is repeated, because the installers' output soon hides it.
         if number % 3 == 2, given.lines.count >= RequirementsRepair.longListEntries { context.progress(shorteningHint(for: given)) }
