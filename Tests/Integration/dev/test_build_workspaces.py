@@ -270,6 +270,16 @@ class Node(ProductionCase):
                           "api/src/index.ts": requiring("words"), "words/src/index.ts": "export const id: string = 'own';",
                           "words/package.json": {"name": "words", "main": "dist/index.js"}})
         self.assert_body(dev, "own")
+        write(self.folder, {"api/src/index.ts": requiring("words/dist/rare"), "words/src/rare.ts": "export const id: string = 'rare';"})
+        self.assertIn("cannot find words/dist/rare; run the build of the package in", dev.get("/hello").body.decode())
+
+    def test_a_bundle_names_a_failed_installation_for_packages_that_its_own_manifest_lacks(self) -> None:
+        dev = self.serve({"template.yaml": template(Hello=function(CodeUri="api")), "api/index.ts": requiring("hoisted"),
+                          "package.json": {"workspaces": ["api"], "dependencies": {"hoisted": "1"}},
+                          "api/package.json": {"dependencies": {"absent": "1"}}})
+        self.assertIn("hoisted; package.json lists it", dev.get("/hello").body.decode())
+        write(self.folder, {"api/index.ts": requiring("indirect")})
+        self.assertIn("indirect; correct the failed installation", dev.get("/hello").body.decode())
 
     def test_a_bundle_has_the_files_of_its_patterns_and_sams_target(self) -> None:
         code = """let body; export const handler = async () =>

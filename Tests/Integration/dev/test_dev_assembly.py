@@ -94,9 +94,10 @@ class Code(BuildCase):
 
     def test_a_script_with_a_fallback_is_run_and_reads_the_service_and_its_variables(self) -> None:
         script = "exports.a = async ({resolveVariable: get}) => [process.env.WORD, await get('sls:stage'), await get(`opt:x, 'y'`)].join()"
-        dev = self.serve({"serverless.yml": service(A="${file(a.js):a, 'fallback'}"), "a.js": script, ".env": "WORD=ada",
+        script += ";exports.old = (sls) => sls.variables.options.stage ?? sls.variables.serverless.service.provider.name"
+        dev = self.serve({"serverless.yml": service(A="${file(a.js):a, 'fallback'} ${file(a.js):old}"), "a.js": script, ".env": "WORD=ada",
                           "index.py": HANDLER})
-        self.assert_body(dev, "ada,dev,y")
+        self.assert_body(dev, "ada,dev,y aws")
 
     def test_a_urllib3_that_is_too_old_for_boto3_is_replaced(self) -> None:
         self.use_any_installer()

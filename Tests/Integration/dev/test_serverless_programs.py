@@ -130,6 +130,16 @@ class Obstacles(BuildCase):
                 "own/package.json": {"name": "@shop/own", **settings}, f"own/{file}": "export const word = 'apricot';"})
             self.assertIn(expected, self.output())
 
+    def test_an_import_from_the_absent_output_of_a_workspace_package_finds_its_source(self) -> None:
+        self.prepare("import {word} from '@shop/own/dist/words'", {
+            "package.json": {"workspaces": ["own"]}, "own/package.json": {"name": "@shop/own", "main": "./dist/index.js"},
+            "own/src/words.ts": "export const word = 'apricot';"})
+        self.assertIn("apricot", self.output())
+
+    def test_an_unknown_key_is_named_with_its_path(self) -> None:
+        dev = self.serve({"app.js": CODE, "serverless.js": "module.exports = " + configuration("'a'").replace('"timeout"', '"colour"')})
+        self.assertIn("`colour` is not a key that Tidegate reads in `functions.app`", dev.process.output)
+
     def test_a_later_parent_without_paths_keeps_those_of_an_earlier_one(self) -> None:
         self.prepare("import {word} from '@lib/myWord'", {"tsconfig.json": {"extends": ["./src/paths.json", "./strict.json"]},
                                                           "src/paths.json": {"compilerOptions": {"paths": {"@*": ["./*"]}}},
@@ -197,6 +207,13 @@ class Services(BuildCase):
         with Dev(self.folder, environment=self.environment) as dev:
             self.assert_body(dev, "second")
             self.assertIn("`tidegate dev a/serverless.ts` serves it", dev.process.output)
+
+    def test_a_program_without_functions_joins_the_only_one_with_them(self) -> None:
+        site = {"service": "site", "provider": {"name": "aws"}, "resources": {"Resources": {"Pages": {"Type": "AWS::S3::Bucket"}}}}
+        dev = self.serve({"a/serverless.js": f"module.exports = {site}", "b/app.js": CODE,
+                          "b/serverless.ts": "export default " + configuration("'second'")})
+        self.assert_body(dev, "second")
+        self.assertIn("bucket Pages", dev.process.output)
 
     def test_programs_are_served_together_once_chosen_and_without_compiled_copies(self) -> None:
         self.project({"a/serverless.ts": "export default " + configuration("'first'"), "a/app.js": CODE,

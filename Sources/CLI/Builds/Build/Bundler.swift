@@ -69,7 +69,7 @@ struct Bundler {
   /// - Parameter isService: the Serverless Framework follows the `type` in `package.json`, and `sam build` does not.
   func build(with esbuild: String, modules: [String], manifest: NodePackage?, isService: Bool) throws -> BuildProduct {
     let aliases: [String: String] = manifest?.uncompiledSources ?? [:]
-    let listed: [String] = manifest?.dependencies(withDevelopment: true).map(\.name) ?? []
+    let listed: [String] = manifest?.listedNames ?? []
     let patterns: [String] = Bundler.texts(source.property("PackagePatterns"))
     let extras: PackagePatterns = try PackagePatterns(patterns, in: source.path)
     // Code finds such files relative to its own folder, so the bundle keeps the handler's path.
@@ -109,7 +109,7 @@ struct Bundler {
           if let needed = own.first(where: { leavesAllPackagesOut ? $0.isPath : context.isProduction || !$0.isBetweenPackages }) {
             messages = []
             let texts: [String] = settings.filter { $0.hasSuffix("/tsconfig.json") }.compactMap(BuildFiles.text)
-            throw FunctionError(needed.problem(listed: listed, installed: installed, settings: texts.joined()))
+            throw FunctionError(needed.problem(listed: listed, installed: installed, settings: texts.joined(), sources: aliases))
           }
           try run(options + Set(absent.map { "--external:" + $0.name }))
           let list: String = Shown.text(Set(own.map(\.package)).subtracting(listed).sorted().joined(separator: ", "))

@@ -55,6 +55,12 @@ struct NodePackage {
     }.mapValues { $0 + "/src" }
   }
 
+  /// With those of the workspace's root, which its members can import too.
+  var listedNames: [String] {
+    let root: NodePackage? = (try? workspace()).flatMap { try? NodePackage(firstOf: [$0.root], context: context) }
+    return (dependencies(withDevelopment: true) + (root?.dependencies(withDevelopment: true) ?? [])).map(\.name)
+  }
+
   /// Identifies the installed Node.js, for which native add-ons are compiled.
   static var nodeIdentity: String { BuildFiles.fingerprint(ExternalCommand.locate("node").first ?? "") }
 

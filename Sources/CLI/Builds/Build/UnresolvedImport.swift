@@ -28,7 +28,12 @@ struct UnresolvedImport {
   /// - Parameter listed: the packages in `package.json`.
   /// - Parameter installed: those in `node_modules`.
   /// - Parameter settings: the text of the `tsconfig.json` files, which may have comments.
-  func problem(listed: [String], installed: [String], settings: String) -> String {
+  /// - Parameter sources: by name, the folders that stand for packages which have not been built.
+  func problem(listed: [String], installed: [String], settings: String, sources: [String: String]) -> String {
+    if let (unbuilt, folder) = sources.first(where: { name.hasPrefix($0.value + "/") }) {
+      let written: String = Shown.text(unbuilt + name.dropFirst(folder.count))
+      return "\(Shown.text(location)) cannot find \(written); run the build of the package in \(Shown.text(BuildFiles.parent(folder)))"
+    }
     let start: String = "\(Shown.text(location)) cannot find \(Shown.text(name)); "
     if isPath { return start + "create or generate that file, or correct its path, including the case" }
     if installed.contains(package) { return start + "the package lacks that file, so build it or list a version that has it" }
@@ -38,6 +43,9 @@ struct UnresolvedImport {
       let step: String = parts.count > 1 ? "run `npm install` in \(Shown.text(parts[0]))" : "create or build that"
       return start + "tsconfig.json maps it to \(Shown.text(target)), so \(step)"
     }
-    return start + "add \(Shown.text(package)) to package.json, or to `paths` in tsconfig.json if it stands for your own code"
+    let step: String = "add \(Shown.text(package)) to package.json, or to `paths` in tsconfig.json if it stands for your own code"
+    // One of the listed packages may bring it.
+    return start + (installed.isEmpty && !listed.isEmpty ? "correct the failed installation above; if that does not supply it, " : "")
+      + step
   }
 }

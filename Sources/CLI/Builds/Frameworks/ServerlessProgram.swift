@@ -51,9 +51,15 @@ public struct ServerlessProgram {
     }
   }
 
-  /// Whether the folder is the root of a workspace of Nx, Lerna or a Node.js package manager.
-  public static func isWorkspace(_ folder: String) throws -> Bool {
-    try BuildFiles.exists(folder + "/nx.json") || NodeWorkspace(root: BuildFiles.absolute(folder)) != nil
+  /// Whether only one of the programs can have functions, or the folder is a workspace of Nx, Lerna or a Node.js package manager.
+  public static func areOneApplication(_ files: [String], in folder: String) throws -> Bool {
+    // A program that spells out its service has no other keys, unless it merges in another object.
+    let withFunctions: [String] = files.filter { file in
+      let text: String = BuildFiles.text(file) ?? ""
+      return !text.contains("provider") || ["functions", "...", "merge", "assign"].contains(where: text.contains)
+    }
+    if withFunctions.count == 1 { return true }
+    return try BuildFiles.exists(folder + "/nx.json") || NodeWorkspace(root: BuildFiles.absolute(folder)) != nil
   }
 
   private static let loader: String = String(cString: tg_program_serverless_loader)

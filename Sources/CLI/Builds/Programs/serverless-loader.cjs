@@ -131,7 +131,9 @@ function memberModule(name) {
   if (!folder) return undefined;
   const rest = name.slice(packageOf(name).length);
   // From inside the package, its name follows its `exports`.
-  return firstModule([name, folder + rest, `${folder}/src${rest}`], { filename: `${folder}/package.json`, paths: [] });
+  const output = /^(?:\.\/)?([^/]+)\/[^/]+$/.exec(manifestIn(folder).main)?.[1];
+  const sources = [rest, ...(output && `${rest}/`.startsWith(`/${output}/`) ? [rest.slice(output.length + 1)] : [])];
+  return firstModule([name, folder + rest, ...sources.map((each) => `${folder}/src${each}`)], { filename: `${folder}/package.json`, paths: [] });
 }
 
 function resolveWith(aliases) {
@@ -311,8 +313,9 @@ async function evaluateVariable(folder, address, options, service) {
     if (found === undefined) throw new Error(`resolveVariable has no value for ${text}`);
     return found;
   }
-  // Before version 3, the argument was the framework itself, with `service`.
-  const argument = { options, service, resolveVariable, resolveConfigurationProperty };
+  // Before version 3, the argument was the framework itself, with `service`, `processedInput` and `variables`.
+  const argument = { options, service, processedInput: { options }, resolveVariable, resolveConfigurationProperty };
+  argument.variables = { options, service, serverless: argument };
   const call = (value) => (typeof value === 'function' ? value(argument) : value);
   let value = await call(require(entry));
   for (const key of address.split(/[:.]/).filter(Boolean)) value = await call(value?.[key]);

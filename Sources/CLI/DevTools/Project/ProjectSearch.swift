@@ -200,7 +200,7 @@ struct ProjectSearch {
     }
     // The services of a workspace are one application. Scripts may rely on the error for YAML files, which 0.3.0 documents.
     if let together, together.allSatisfy(TemplateFile.isProgram) {
-      do { if try ServerlessProgram.isWorkspace(folder) { return together } } catch {
+      do { if try ServerlessProgram.areOneApplication(together, in: folder) { return together } } catch {
         NodeCommands.complain("warning: the workspace cannot be read, so its services are not served together: \(error)")
       }
     }

@@ -34,8 +34,8 @@ struct ServerlessFunctions {
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
     for settings in packages where settings.isMap { _ = service.keys.check(settings, as: .packaging) }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
-      expansion.warn(
-        at: patterns.origin, "the patterns of `package` apply only to Node.js bundles, and add files to Go programs that Tidegate compiles")
+      let effect: String = "so functions can read files that a deployment leaves out"
+      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles and Go programs, \(effect)")
     }
   }
 

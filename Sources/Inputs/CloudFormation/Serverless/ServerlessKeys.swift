@@ -54,7 +54,9 @@ struct ServerlessKeys {
     var doubts: [String] = duplicates(in: map)
     for (name, value) in map.members where !section.names.contains(name) && expansion.charge(16_384, at: value.origin) {
       let hint: String = NearMiss.nearest(to: name, among: section.names).map { " (did you mean `\($0)`?)" } ?? ""
-      let message: String = "`\(Shown.text(name))` is not a key that Tidegate reads in this place\(hint)"
+      // The result of a serverless.ts has no lines, so only the path shows where the key is.
+      let parent: String = map.origin?.pointer.tokens.isEmpty == false ? place(map) : "this place"
+      let message: String = "`\(Shown.text(name))` is not a key that Tidegate reads in \(parent)\(hint)"
       let isLikeOne: Bool =
         section.isClosed || ServerlessKeys.protections.contains(name)
         || NearMiss.nearest(to: name, among: ServerlessKeys.protections) != nil
