@@ -5,7 +5,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from support.harness import ROOT
+from support.harness import ROOT, free_port
 from support.registries import wheel
 from support.serverless import command, write
 from test_terraform_projects import VECTORS, TerraformCase, handler
@@ -195,6 +195,11 @@ class TerraformOmissions(TerraformCase):
             done = command("dev", folder=folder, environment=self.environment, seconds=60)
             self.assertIn(step, done.stderr)
             self.assertIn("Correct the project", done.stderr.splitlines()[-1])
+
+    def test_an_unreachable_source_of_a_module_is_told_from_other_failures(self) -> None:
+        call = f'module "api" {{\nsource = "http://127.0.0.1:{free_port()}/api.zip"\n}}'
+        done = command("dev", folder=self.project({"main.tf": call}), environment=self.environment, seconds=60)
+        self.assertRegex(done.stderr, "main.tf:1: cannot download the module api .*; check the network")
 
     def test_inline_go_code_without_its_modules_gets_steps_in_the_project(self) -> None:
         write(self.cache, {"bin/go": "#!/bin/sh\necho 'Get https://proxy.test/a/@v/list: dial tcp: no route'; exit 1"})

@@ -139,6 +139,6 @@ class Parser:
             if not code or any(code.count(pair[0]) != code.count(pair[1]) for pair in ("()", "[]", "{}")):
                 raise self.error(item.start(), f"the value of {item[1]} is incomplete; start it on this line, and close its brackets")
             if item[1] in block.attributes:
-                raise self.error(item.start(), f"{item[1]} is set twice; remove one")
+                raise self.error(item.start(), f"{item[1]} is also set at {block.attributes[item[1]].place}; remove one of the two")
             block.attributes[item[1]] = Expression(self.text[item.end():item.end() + len(code)], code, place)
         return content.end() if content else offset

@@ -149,8 +149,10 @@ class Project:
             reason = reason.replace(' on main.tf line 1: 1: module "download" {', ":").replace('module "download" (main.tf:1)', "it")
         if found := self.installed(download, "download"):
             return found
+        is_offline = re.search("dial tcp|proxyconnect|Could not resolve host|Client.Timeout", reason)
+        step = "check the network and any proxy, and start again; or where its source is reachable, " if is_offline else ""
         raise ProjectError(f"{call.place}: cannot download the module {call.labels[0]} ({reason}); "
-                           f"run `{Path(self.program).name} get` in {shown(self.folder)}")
+                           f"{step}run `{Path(self.program).name} get` in {self.folder}")
 
     def installed(self, root: Path, key: str, source: str = "") -> Path | None:
         manifest = root / ".terraform/modules/modules.json"
