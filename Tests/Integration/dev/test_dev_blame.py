@@ -140,6 +140,19 @@ def unforeseen(event):
     import elder, os
     zone = os.getenv("SHOP_ZONE")
     elder.refuse(zone)
+def demanded(event):
+    import elder, os
+    url = os.getenv("SHOP_URL")
+    elder.connect(url)
+def commented(event):
+    divmod(1,  # a remark
+           0)
+def respelled(event):
+    from parts import GPSDAO
+def upload(event):
+    import elder, tempfile
+    file = tempfile.NamedTemporaryFile(dir="/tmp")
+    elder.decode(file.name)
 class Item:
     def __init__(self, name, price): pass
 def constructed(event):
@@ -160,12 +173,18 @@ def send(): wire.Link().proxies
 def close(stream): stream.close()
 def parse(settings): settings["boundary"].decode()
 def refuse(value): raise TypeError("odd")
+def connect(service_url): raise Exception("service_url is required")
+def decode(path): raise OSError("no image")
 def load(kind):
     kind(name="a")
 def match(text): raise TypeError("expected string or bytes-like object")  # as re does before Python 3.11
 """
 STEPS: dict[str, str] = {
     "fresh": "/fresh 201",
+    "demanded": "is required; because nothing sets SHOP_URL",
+    "commented": "correct `divmod(1, 0)`",
+    "respelled": "has no GPSDAO, write gps_dao",
+    "upload": "no image; check that the file in `file.name` has content",
     "dotted": "write `from datetime import NAME`",
     "unforeseen": "if `zone` must not be None: because nothing sets SHOP_ZONE",
     "constructed": 'take the arguments that elder passes in `kind(name="a")`',
@@ -219,7 +238,8 @@ class Blame(BuildCase):
         closed = {"Path": "/closed", "Method": "get", "Auth": {"Authorizer": "Staff"}}
         stack["Resources"]["Hello"]["Properties"]["Events"]["Closed"] = {"Type": "Api", "Properties": closed}
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/requirements.txt": "elder\nwire", "sign.py": "jwt.encode({})",
-                          "src/middle.py": "import index\ndef total():\n return index.count()", "env-sample": ""})
+                          "src/middle.py": "import index\ndef total():\n return index.count()", "env-sample": "",
+                          "src/parts/__init__.py": "", "src/parts/gps_dao.py": ""})
         (self.folder / ".gitignore").write_text("*.log", encoding="utf-16")
         for case, step in STEPS.items():
             dev.get("/Prod/" + case)

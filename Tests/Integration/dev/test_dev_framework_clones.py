@@ -156,6 +156,8 @@ class Clones(BuildCase):
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "", "project_name": "shop"}}})
         self.assertIn("the stage dev has no application for requests", dev.process.output)
+        dev.get("/dev/")
+        dev.wait_for("the stage has no application; set app_function")
 
     def test_a_zappa_stage_for_python_2_runs_on_the_python_of_the_active_environment(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
@@ -196,12 +198,21 @@ class Clones(BuildCase):
     def test_chalice_runs_without_the_policy_of_a_role_but_not_without_that_of_its_api(self) -> None:
         self.environment |= WITH_CHALICE
         settings = {"version": "2.0", "app_name": "shop", "autogen_policy": False}
-        code = {"app.py": "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"}
+        code = {"app.py": "import chalice, chalicelib, loose\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n",
+                "chalicelib/__init__.py": "", "loose.py": ""}
         dev = self.serve(code | {".chalice/config.json": settings})
         self.assert_body(dev, "1", "/api/a")
         self.assertIn(".chalice/policy-dev.json is absent", dev.process.output)
+        self.assertIn("Chalice does not deploy loose.py; move", dev.process.output)
         protected = settings | {"api_gateway_policy_file": "callers.json"}
         self.assertIn("callers.json", self.failure(code | {".chalice/config.json": protected}).splitlines()[-1])
+
+    def test_a_cdk_script_is_told_to_import_without_the_names_of_its_folders(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "aws_cdk", "2.0")
+        files = {"cdk/cdk.json": {"app": "python app.py"}, "cdk/requirements.txt": "aws-cdk==2.0",
+                 "cdk/app.py": "from repository.cdk.stacks.data import Data", "cdk/stacks/data.py": "class Data: pass"}
+        self.assertIn("write `from stacks.data import Data`", self.failure(files).splitlines()[-1])
 
     def test_a_cdk_script_in_a_subfolder_imports_from_the_project(self) -> None:
         self.use_any_installer()

@@ -87,7 +87,8 @@ class Hints(BuildCase):
         dev.wait_for("real values, pass --env API_SECRET=...")
         for error, text in {"HTTP Error 400": "no keys are at that address", "try 'pip install extra'": "add extra to the requirements",
                             "run `pip install 'shelf[oak]'`": "add shelf[oak] to the requirements",
-                            "Unknown Athena action": "lacks this operation", "sqlalchemy.dialects:http": "start a database"}.items():
+                            "Unknown Athena action": "lacks this operation", "sqlalchemy.dialects:http": "start a database",
+                            "not valid for this web service": "web service; the local AWS server lacks"}.items():
             dev.get("/hello", fields=[("case", "reported"), ("error", error)])
             dev.wait_for(text)
 

@@ -79,6 +79,7 @@ struct CDKGenerator {
         result.notices.append("warning: the application lacks settings, so it gets \(list); pass or export other values to change that")
         return result
       } catch  where tools.lastFailure?.absentModule == nil {
+        if tools.lastFailure?.exception?.contains("got an unexpected keyword argument") == true { throw error }
         let documented: [(String, String)] = documentedContext(in: tools.context)
         let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
         var added: [String: String] = [:]

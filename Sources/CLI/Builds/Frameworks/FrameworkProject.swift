@@ -158,6 +158,7 @@ public struct FrameworkProject: Codable, Sendable {
         let isStandIn: Bool = tools.attempts?.first?.ignoresManifest == true
         guard isStandIn || FrameworkProject.versionErrors.contains(where: { "\(error)".contains($0) }) else { throw error }
         if "\(error)".contains(ToolFailure.siblingStep), !tools.omitsGroups { throw error }
+        if kind == .chalice, tools.lastFailure?.exception?.contains("No module named 'chalicelib") == true { throw error }
         // With the releases of its own date, an error is most likely the project's.
         let isTelling: Bool = tools.attempts?.first?.dates[0] != nil && !"\(error)".hasPrefix("cannot install")
         if failure == nil || isTelling { failure = error }

@@ -41,13 +41,26 @@ def without_given(argument: object) -> object:
     return {name: value for name, value in argument.items() if name not in given} if isinstance(argument, dict) else argument
 
 
+def warn_of_unpackaged_modules() -> None:
+    """Under `dev`, functions run in the whole project, so these imports would first fail at AWS."""
+    root = os.getcwd() + "/"
+    files = [str(vars(each).get("__file__")) for each in list(sys.modules.values()) if type(each) is type(sys)]
+    names = {file[len(root):].split("/")[0] for file in files if file.startswith(root) and "/site-packages/" not in file}
+    unpackaged = sorted(names - {"app", "app.py", "chalicelib", "vendor"})
+    if unpackaged:
+        print(f"warning: Chalice does not deploy {', '.join(unpackaged[:10])}; move that code into chalicelib before you deploy",
+              file=sys.stderr)
+
+
 def load_explaining(*arguments: object, **named: object) -> object:
     """Chalice would catch the error, and so keep it from the hook that adds a next step."""
     try:
-        return load_application(*map(without_given, arguments), **named)
+        application = load_application(*map(without_given, arguments), **named)
     except Exception as error:
         sys.excepthook(type(error), error, error.__traceback__)
         sys.exit(2)
+    warn_of_unpackaged_modules()
+    return application
 
 
 def derive_policy_or_warn(source: str) -> object:

@@ -14,7 +14,7 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
-from tidegate_packages import extra_step, innermost, last_line, mismatch_step
+from tidegate_packages import content_step, extra_step, innermost, last_line, mismatch_step
 from tidegate_tracing import bindings, lookup_step, quoted, raise_step, source, statement, statements, suppliers, trace, unbound_step
 
 UNKNOWN: object = object()
@@ -81,7 +81,7 @@ def release_step(error: BaseException) -> str:
         if isinstance(error, AttributeError) and PathFinder.find_spec(name, list(members.get("__path__", []))):
             return f"add `import {module}.{name}`"
         owner, installed = project.release(path)
-        near = similar(name, list(members))
+        near = similar(name, list(members)) or project.respelled_module(name, path)
         edit = f"require {user}>{version}" if user else import_step(name, file) or near and "write " + near
         is_imported = isinstance(node, ast.ImportFrom) and any(each.name == name and not each.asname for each in node.names)
         if owner and not user and is_imported and not edit and len(project.definitions(rf"\b({name})\b")) == 1:
@@ -354,6 +354,9 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
     call = f"`{inputs.masked(code)[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else "")
     # A library's message need not mention the None that it got.
     origins = [(name, trace(file, node, name, empty)) for name, value in values.items() if value is None and innermost(error) is not frame]
+    # It may name its own parameter, as in "service_url is required" for the argument `url`.
+    demanded = re.findall(r"([a-z]+)\W? (?:is required|is missing|must be)", str(error)[:400].lower())
+    cause = cause or next((origin for name, origin in origins if name.lower().split("_")[-1] in demanded), "")
     call += next((f"; if `{name}` must not be None: {origin}" for name, origin in origins if origin), "")
     package, version = project.release(innermost(error).f_code.co_filename)
     if package and type(error) in (KeyError, IndexError, AttributeError, TypeError):
@@ -362,7 +365,7 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
         if mismatch:
             return f"unless your code supplied that object for {call}, {mismatch}", "", cause
         return f"{inside}; unless the code needs another release, correct what it passes in {call}", "", cause
-    default = package and default_step(error, values, file, node)
+    default = package and (default_step(error, values, file, node) or content_step(error, values))
     step = f"send a request that {quoted(file, node)} accepts" if is_refusal else project.attribute_step(error) or f"correct {call}"
     return project.member_step(error) or inputs.tagged("fallback", default + step), "", cause
 
@@ -384,4 +387,6 @@ def tool_step(error: BaseException) -> str:
     seen = inputs.absence(error) or mistake(error)
     step, _, cause = ("", "", "") if seen else explain(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
+    own = module and project.unprefixed_import(module, source(*failed_statement(error)[1:]))
+    cause = f"because the project has no {module}/, write `{own}` if its own code is meant, or else require that package" if own else cause
     return seen or (module and project.uncommitted(module.replace(".", "/") + ".py")) or cause or step

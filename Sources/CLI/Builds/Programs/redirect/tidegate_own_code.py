@@ -93,6 +93,8 @@ def watch_tool() -> None:
 @functools.lru_cache(1)
 def converter() -> "Any":
     refactor = importlib.import_module("lib2to3.refactor")
+    # Zappa logs at the level DEBUG by default.
+    importlib.import_module("logging").getLogger("RefactoringTool").setLevel("WARNING")
     return refactor.RefactoringTool(refactor.get_fixers_from_package("lib2to3.fixes"))
 
 

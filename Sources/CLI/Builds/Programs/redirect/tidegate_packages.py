@@ -39,6 +39,13 @@ def mismatch_step(error: BaseException, values: "dict[str, Any]") -> str:
     return f"{user} {version} probably does not fit {owner} {installed}; require {user}>{version}, or pin the {owner} that it was made for"
 
 
+def content_step(error: BaseException, values: "dict[str, Any]") -> str:
+    """The start of a step for a package that fails on a file which the function has written, such as an upload."""
+    files = [name for name, value in values.items() if type(value) is str and value.startswith("/tmp/") and os.path.isfile(value)]
+    is_written = files and not own_code.contains(values[files[0]]) and not getattr(error, "errno", None)
+    return f"check that the file in `{files[0]}` has content that this call accepts, or " if is_written else ""
+
+
 def extra_step(file: str, wanted: str) -> str:
     """For a name that a package's module imports only if it can. Extras that are named like the module are preferred."""
     name, version = project.release(file)

@@ -221,7 +221,16 @@ def unprefixed_import(name: str, code: str) -> str:
     path = f"{module}/{member}" if member else module
     is_defined = found[2] and member and re.search(rf"(?m)^(def |class )?{member}\b", text)
     is_module = path != ROOT and (os.path.isfile(path + ".py") or os.path.isfile(path + "/__init__.py"))
-    return code.replace(f" {name}." if found[2] else f"from {name} ", " ", 1).strip() if is_defined or is_module else ""
+    shorter = code.replace(f" {name}." if found[2] else f"from {name} ", " ", 1).strip()
+    # The name may begin further up, as in `repository.backend.module`.
+    folder = (found[2] or ".").split(".")[0]
+    return shorter if is_defined or is_module else unprefixed_import(folder, shorter) if folder and f"/{folder}/" in ROOT else ""
+
+
+def respelled_module(name: str, package_file: str) -> str:
+    """The package's module that differs from the name only in case and underscores."""
+    files = os.listdir(os.path.dirname(package_file)) if package_file.endswith("/__init__.py") else []
+    return next((each[:-3] for each in files if each.replace("_", "").lower() == name.replace("_", "").lower() + ".py"), "")
 
 
 def absent_imports() -> "set[str]":
@@ -243,6 +252,9 @@ def absent_application(text: str, adapter: str) -> str:
     """For an adapter whose setting names no web application."""
     setting = {"zappa": "app_function", "tidegate_wsgi": "custom.wsgi.app"}.get(adapter)
     module = re.escape(getattr(sys.modules.get("zappa_settings"), "APP_MODULE", ""))
+    is_unset = adapter == "zappa" and not module and text == "TypeError: 'NoneType' object is not callable"
+    if is_unset and not getattr(sys.modules.get("zappa_settings"), "DJANGO_SETTINGS", None):
+        return "the stage has no application; set app_function (MODULE.NAME) or django_settings"
     if not setting or not re.match(rf"AttributeError: module '[\w.]+' has no|\w+: No module named '{module}'", text):
         return ""
     found = definitions(r"(?m)^(\w+) *= *[\w.]*(?:Flask|Bottle|(?:create|make)_app|wsgi_application)\(")

@@ -34,7 +34,8 @@ def statement(file: str, number: int) -> "Any":
 def source(file: str, node: "Any") -> str:
     head = ast.walk(getattr(node, "test", ast.Pass(lineno=node.lineno)) if hasattr(node, "body") else getattr(node, "subject", node))
     last = max(getattr(each, "end_lineno", 0) or getattr(each, "lineno", 0) for each in head)
-    return " ".join("".join(linecache.getlines(file)[node.lineno - 1:last]).split())
+    lines = [re.sub(r"""(^|\s)#[^"']*$""", " ", each) for each in linecache.getlines(file)[node.lineno - 1:last]]
+    return " ".join("".join(lines).split())
 
 
 def quoted(file: str, node: "Any") -> str:
