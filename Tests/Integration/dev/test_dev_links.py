@@ -46,6 +46,27 @@ class Links(BuildCase):
         dev.wait_for("code.yaml is served as the stack shop-code")
         dev.wait_for("start yours and pass --value Db.Endpoint.Address=")
 
+    def test_a_cached_policy_an_event_without_effect_and_a_variant_are_named(self) -> None:
+        def function(code: str, **paths: str) -> dict[str, object]:
+            events = {name: {"Type": "Api", "Properties": {"Path": "/" + name, "Method": "get", "RestApiId": {"Ref": owner}}}
+                      for name, owner in paths.items()}
+            return resource("Serverless::Function", InlineCode=code, Runtime=PYTHON, Handler="index.handler", Timeout=60, Events=events)
+
+        auth = {"DefaultAuthorizer": "Guard", "Authorizers": {"Guard": {"FunctionArn": arn("Guard")}}}
+        document = {"swagger": "2.0", "info": {"title": "own", "version": "1"}, "paths": {"/c": {"get": {"responses": {}}}}}
+        stack = template(Api=resource("Serverless::Api", StageName="v", Auth=auth),
+                         Own=resource("Serverless::Api", StageName="v", DefinitionBody=document),
+                         Guard=function(AUTHORIZER.replace('"*"', 'event["methodArn"]')),
+                         Hello=function(answering("hi"), a="Api", b="Api", c="Own"))
+        folder = self.project({"template.yaml": stack, "template-other.yaml": template(A=inline("a"))})
+        with Dev(folder, environment=self.environment, port=free_port(2)) as dev:
+            self.assertEqual([dev.get(path, fields=[("Authorization", "good")]).status for path in ("/v/a", "/v/b")], [200, 403])
+            dev.wait_for("that policy is cached")
+            dev.get("/v/a", fields=[("Authorization", "bad")])
+            dev.wait_for("Guard); send credentials")
+            self.assertIn("the event c adds no x-amazon-apigateway-integration to its route", dev.process.output)
+            self.assertIn("run `tidegate dev template-other.yaml`", dev.process.output)
+
     def test_a_working_stack_keeps_its_name_and_its_own_table(self) -> None:
         prefix = "arn:aws:lambda:us-east-1:000000000000:function:"
         functions = {name: inline(name, FunctionName={"Fn::Sub": "${AWS::StackName}-" + name}) for name in ("orders", "users")}

@@ -44,7 +44,7 @@ public enum DevCommand {
     }
     let isSource: Bool = !options.frameworks.isEmpty || options.file?.hasPrefix("serverless.") == true
     let others: [String] = isSource ? ProjectOptions.documentFiles : ProjectOptions.serviceFiles + FrameworkProject.markers.map(\.name)
-    if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) {
+    if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) ?? variant(of: options) {
       let served: String = BuildFiles.shown(options.frameworks.first?.file ?? options.file ?? "")
       report("Serving \(served); to serve \(source) instead, run `tidegate dev \(source)`")
     }
@@ -112,5 +112,15 @@ public enum DevCommand {
   private static func refuse(_ reason: String) -> Int32 {
     NodeCommands.complain("tidegate: \(reason)")
     return MasterExit.badStart
+  }
+
+  /// A template such as `template-python.yaml` beside the usual one. The output of `sam package` names its code in S3.
+  private static func variant(of options: DevOptions) -> String? {
+    guard ["template.yaml", "template.yml"].contains(options.file) else { return nil }
+    return BuildFiles.names(in: ".").first { name in
+      guard name.range(of: #"^template[-_.][\w.-]+\.ya?ml$"#, options: .regularExpression) != nil else { return false }
+      let text: String = BuildFiles.text(name) ?? ""
+      return !options.siblings.contains(name) && text.contains("::Function") && !text.contains("CodeUri: s3://")
+    }
   }
 }

@@ -192,7 +192,12 @@ struct RefusalAdvice: Sendable {
     let checks: [String] = matched.flatMap(RefusalAdvice.protections)
     if checks.isEmpty { return general }
     let fields: String = exchange.identityFields.joined(separator: " and the ")
-    return "\(reason) (\(checks.joined(separator: ", ")))"
-      + (fields.isEmpty ? "; " + RefusalAdvice.step(after: error.type) : "; send credentials that the authorizer accepts in the \(fields)")
+    let start: String = "\(reason) (\(checks.joined(separator: ", "))); "
+    guard !fields.isEmpty else { return start + RefusalAdvice.step(after: error.type) }
+    let step: String = "send credentials that the authorizer accepts in the \(fields)"
+    // This is AWS's message for a policy that neither allows nor denies the route.
+    guard error.message == "User is not authorized to access this resource" else { return start + step }
+    return start + "if the same credentials passed on another route, that policy is cached, as at AWS: let its Resource cover both routes, "
+      + "or set the authorizer's result TTL to 0; otherwise \(step)"
   }
 }

@@ -53,7 +53,8 @@ final class TestTokenIssuer: Sendable {
   private func userToken(_ body: JSONValue) -> LocalResponse {
     let current: State = state.withLock { $0 }
     guard let server, !current.pools.isEmpty else {
-      return .message(400, "the application has no local user pool; leave out --user to get a test token")
+      let step: String = "if your code checks tokens itself, declare a pool and its client in a template for `dev --resources`"
+      return .message(400, "the application has no local user pool; leave out --user to get a test token, or \(step)")
     }
     var (token, wanted): (TestToken, JSONValue) = (TestToken(), .null)
     token.authorizer = body["authorizer"]?.stringValue

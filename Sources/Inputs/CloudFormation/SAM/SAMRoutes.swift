@@ -37,8 +37,9 @@ struct SAMRoutes {
       if !draft.isStandAlone, event.auth["OverrideApiAuth"].flag == true, hasIntegration {
         auth.apply(event, to: &operation, path: path)
         draft.document[path, member] = operation
-      } else if draft.document.root.doubts.isEmpty, operation.isNull || !event.auth.isNull {
-        let effect: String = operation.isNull ? "adds no route" : "does not change the route's authorization without OverrideApiAuth"
+      } else if draft.document.root.doubts.isEmpty, !hasIntegration || !event.auth.isNull {
+        let absent: String = operation.isNull ? "adds no route" : "adds no \(APIDocument.integration) to its route"
+        let effect: String = hasIntegration ? "does not change the route's authorization without OverrideApiAuth" : absent
         event.target.warn(
           at: event.properties,
           "the event \(Shown.text(event.name)) \(effect), because \(Shown.text(api.id)) has its own document; edit that")
