@@ -88,7 +88,9 @@ class Hints(BuildCase):
         for error, text in {"HTTP Error 400": "no keys are at that address", "try 'pip install extra'": "add extra to the requirements",
                             "run `pip install 'shelf[oak]'`": "add shelf[oak] to the requirements",
                             "Unknown Athena action": "lacks this operation", "sqlalchemy.dialects:http": "start a database",
-                            "not valid for this web service": "web service; the local AWS server lacks"}.items():
+                            "not valid for this web service": "web service; the local AWS server lacks",
+                            "Rule nightly does not exist": "aws events put-rule --name nightly",
+                            "type object 'Days' has no attribute 'TEN'": "use a constant that Days has"}.items():
             dev.get("/hello", fields=[("case", "reported"), ("error", error)])
             dev.wait_for(text)
 

@@ -2,7 +2,7 @@
 import unittest
 
 from support.registries import BuildCase
-from support.serverless import Dev, template
+from support.serverless import Dev, command, template
 from test_build import python
 
 CODE: str = """import datetime, json, os, types
@@ -89,6 +89,12 @@ class Mistakes(BuildCase):
 
     def test_a_value_is_followed_to_its_origin(self) -> None:
         self.expect_steps(HELPERS, ORIGINS)
+
+    def test_a_key_is_found_one_level_below_in_the_event_of_a_trigger(self) -> None:
+        code = "def handler(event, context):\n    event['userAttributes']"
+        folder = self.project({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": code})
+        done = command("invoke", "Hello", "--payload", '{"request": {"userAttributes": {}}}', folder=folder, environment=self.environment)
+        self.assertIn("read event['request']['userAttributes']", done.stderr)
 
     def test_the_scratch_folder_has_room_for_the_name_of_a_unix_socket(self) -> None:
         code = "from multiprocessing.connection import Listener\ndef handler(*_): return {'statusCode': 200, 'body': Listener().address}"

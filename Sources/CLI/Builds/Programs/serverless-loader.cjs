@@ -133,7 +133,8 @@ function memberModule(name) {
   // From inside the package, its name follows its `exports`.
   const output = /^(?:\.\/)?([^/]+)\/[^/]+$/.exec(manifestIn(folder).main)?.[1];
   const sources = [rest, ...(output && `${rest}/`.startsWith(`/${output}/`) ? [rest.slice(output.length + 1)] : [])];
-  return firstModule([name, folder + rest, ...sources.map((each) => `${folder}/src${each}`)], { filename: `${folder}/package.json`, paths: [] });
+  const targets = [name, folder + rest, ...sources.map((each) => `${folder}/src${each}`)];
+  return firstModule(targets, { filename: `${folder}/package.json`, paths: [] });
 }
 
 function resolveWith(aliases) {

@@ -79,8 +79,10 @@ function importStep(text, file) {
     const step = `pack ${name} into ${zip} or a layer, because a zip file's package.json is not installed`;
     return isSDK ? `if a warning above says that it could not be installed, correct that and start again; otherwise ${step}` : step;
   }
-  if (!manifest) return undefined;
-  const { dependencies, devDependencies } = require(manifest);
+  const { dependencies, devDependencies } = manifest ? require(manifest) : {};
+  if (name === 'aws-sdk' && !dependencies?.[name] && Number(/nodejs(\d+)/.exec(process.env.AWS_EXECUTION_ENV)?.[1]) >= 18) {
+    return 'Lambda has only @aws-sdk/* since nodejs18.x; add aws-sdk to the dependencies in package.json, or use the runtime nodejs16.x';
+  }
   if (dependencies?.[name]) {
     return `${shortPath(manifest)} lists it; if its installation failed above, correct that and start again, or else run \`npm install\``;
   }

@@ -110,9 +110,9 @@ def uncommitted(path: str) -> str:
 @functools.lru_cache(1)
 def seed_scripts() -> "dict[str, str]":
     """The project's scripts that load items, each with its text."""
-    files = [os.path.relpath(f"{folder}/{name}", PROJECT) for folder, names in walk(PROJECT) for name in names if name.endswith(".py")]
-    texts = {file: "".join(lines_of(f"{PROJECT}/{file}")) for file in files if re.search(r"(?i)seed|populate|\bload_", file)}
-    return {file: text for file, text in texts.items() if re.search("put_item|batch_write", text) and "handler(" not in text}
+    files = [os.path.relpath(f"{folder}/{name}", PROJECT) for folder, names in walk(PROJECT) for name in names]
+    texts = {file: "".join(lines_of(f"{PROJECT}/{file}")) for file in files if re.search(r"(?i)(seed|populate|\bload_).*\.(py|sh)$", file)}
+    return {file: text for file, text in texts.items() if re.search("put.item|batch.write", text) and "handler(" not in text}
 
 
 def seed_step(table: str) -> str:
@@ -120,7 +120,7 @@ def seed_step(table: str) -> str:
     import shlex
     words = re.findall("[A-Za-z][a-z]{2,}", re.sub(r"(?i)table|\b(dev|prod|test|local|staging|[a-z]{2}-[a-z]+-\d)\b", " ", table))
     scripts = sorted(file for file, text in seed_scripts().items() if words and words[-1].lower() in (file + text).lower())
-    commands = " or".join(" " + shlex.quote("python3 " + shlex.quote(file)) for file in scripts[:3])
+    commands = " or".join(" " + shlex.quote(("bash " if file.endswith(".sh") else "python3 ") + shlex.quote(file)) for file in scripts[:3])
     return "write one first, or load data with --setup" + commands
 
 
@@ -300,6 +300,8 @@ def event_step(key: str, code: str, event_fields: "dict[str, Any]") -> str:
     for name, part in event_fields.items():
         if name in ("body", "query", "path") and isinstance(part, dict) and key in part:
             return f"the route's mapping puts it into {name}; read event['{name}']['{key}']"
+        if isinstance(part, dict) and key in part:
+            return f"this call's event has it in {name}; read event['{name}']['{key}']"
     if not re.search("body|headers|Parameters|^(path|resource|httpMethod|requestContext|isBase64Encoded)$", key):
         return f"{step}; change what its caller sends, or add {key} to its route's mapping template"
     kind = "the authorizer the type REQUEST" if event_fields.get("type") == "TOKEN" else "its route a proxy integration"
