@@ -116,9 +116,12 @@ def build_wheel(folder, *others):
     def test_a_scope_keeps_its_registry_while_the_default_one_is_unreachable(self) -> None:
         self.npm.publish("@shop/left", "1.0.0")
         self.environment["npm_config_registry"] = f"http://127.0.0.1:{free_port()}"
-        dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("@shop/left"),
-                          "src/package.json": {"dependencies": {"@shop/left": "1"}}, "src/.npmrc": f"@shop:registry={self.npm.url}"})
-        self.assert_body(dev, "@shop/left@1.0.0")
+        for others in ({}, {"optionalDependencies": {"public": "1"}}):
+            dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("@shop/left"),
+                              "src/package.json": {"dependencies": {"@shop/left": "1"}, **others},
+                              "src/.npmrc": f"@shop:registry={self.npm.url}"})
+            self.assert_body(dev, "@shop/left@1.0.0")
+            self.assertEqual("npm cannot reach" in dev.process.output, bool(others))
 
     def test_a_crash_of_npm_with_exit_code_0_fails_the_build(self) -> None:
         write(self.wheels, {"npm": "#!/bin/sh\necho 'npm error Exit handler never called!'"})

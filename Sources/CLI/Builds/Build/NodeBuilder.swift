@@ -85,7 +85,8 @@ struct NodeBuilder {
   func install(_ names: [String]) throws -> String {
     try context.install(names.joined(separator: " "), kind: "node", key: [NodePackage.nodeIdentity] + names) {
       try BuildFiles.write("{}", to: $0 + "/package.json")
-      let options: [String] = NpmOptions(settings: [], context: context).arguments(in: $0)
+      let versions: [String: String] = Dictionary(names.map { ($0, "*") }) { first, _ in first }
+      let options: [String] = NpmOptions(settings: [], context: context).arguments(in: $0, versions: versions)
       try context.run(ExternalCommand(["npm", "install"] + options + names, in: $0))
     } + "/node_modules"
   }

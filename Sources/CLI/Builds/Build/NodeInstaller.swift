@@ -97,7 +97,8 @@ struct NodeInstaller {
       }
       var arguments: [String] = [program] + tool.installOptions(isFrozen: isFrozen, withDevelopment: withDevelopment)
       if tool == .npm {
-        arguments += NpmOptions(settings: settings, context: context).arguments(in: target, needsRegistry: needs)
+        let options: NpmOptions = NpmOptions(settings: settings, context: context)
+        arguments += options.arguments(in: target, versions: downloads, lock: lock?.tool == .npm ? lock : nil)
         arguments += locals.isEmpty ? [] : ["--install-links"]
       }
       var hasCrashed: Bool = false
@@ -123,6 +124,7 @@ struct NodeInstaller {
       if tool == .modernYarn { BuildFiles.remove(target + "/yarn.lock") }
       return try run("npm", as: .npm, isFrozen: false)
     }
+    let published: [JSONMember] = dependencies.map(\.package).filter { NodeLock.isRange($0.value) && workspace?.folders[$0.name] == nil }
     if let lock, let absent = published.first(where: { !lock.covers($0) }) {
       try depart("does not match package.json for \(Shown.text(absent.name)); run `\(program) install`")
     } else if lock != nil, locals.isEmpty {
@@ -136,12 +138,6 @@ struct NodeInstaller {
     }
   }
 
-  /// Packages with a scope may have a registry of their own.
-  private func needs(_ registry: String) -> Bool {
-    if let lock, lock.tool == .npm { return lock.mentions(registry) }
-    return published.contains { !$0.name.hasPrefix("@") }
-  }
-
   // MARK: Manifests
 
   private var dependencies: [(folder: String, package: JSONMember)] {
@@ -150,8 +146,12 @@ struct NodeInstaller {
     }
   }
 
-  private var published: [JSONMember] {
-    dependencies.map(\.package).filter { NodeLock.isRange($0.value) && workspace?.folders[$0.name] == nil }
+  /// The versions of the dependencies that are neither local nor members of the workspace, by name.
+  private var downloads: [String: String] {
+    let remote = dependencies.filter {
+      localPath($0.package.value, from: root + $0.folder) == nil && workspace?.folders[$0.package.name] == nil
+    }
+    return Dictionary(remote.map { ($0.package.name, $0.package.value.stringValue ?? "*") }) { first, _ in first }
   }
 
   /// The folders and archives that are dependencies but not members of the workspace.

@@ -11,18 +11,27 @@ struct NpmOptions {
   let context: BuildContext
 
   /// Without its registry, npm silently tries each package in turn, for minutes. It then gets only what its cache has.
-  /// - Parameter needsRegistry: whether the installation uses the default registry, which has this URL.
-  func arguments(in folder: String, needsRegistry: (String) -> Bool = { _ in true }) -> [String] {
-    guard !context.isProduction, !hasConfiguredRetries else { return NpmOptions.quiet }
-    let registry: String? = context.once(["npm ping"] + settings) { unreachableRegistry(from: folder) }
-    return NpmOptions.quiet + NpmOptions.quickRetries + (registry.map(needsRegistry) == true ? ["--offline"] : [])
+  /// - Parameter versions: by name, the packages that the installation downloads.
+  /// - Parameter lock: npm's own lock file, which names the URL of each package.
+  func arguments(in folder: String, versions: [String: String], lock: NodeLock? = nil) -> [String] {
+    guard !context.isProduction, !isConfigured("fetch[-_]retr") else { return NpmOptions.quiet }
+    let usual: [String] = NpmOptions.quiet + NpmOptions.quickRetries
+    let hasScopedRegistry: Bool = isConfigured("@[\\w.-]+:registry")
+    let fromURLs: [String: String] = versions.filter { $0.value.contains("/") && !$0.value.hasPrefix("npm:") }
+    guard versions.keys.contains(where: { fromURLs[$0] == nil && !(hasScopedRegistry && $0.hasPrefix("@")) }) else { return usual }
+    guard let registry = context.once(["npm ping"] + settings, { unreachableRegistry(from: folder) }) else { return usual }
+    // The option would also keep npm from the servers that it can reach.
+    let usesOtherServers: Bool = hasScopedRegistry || !fromURLs.isEmpty || lock?.mentions(registry) == false
+    return usesOtherServers ? usual : usual + ["--offline"]
   }
 
-  private var hasConfiguredRetries: Bool {
+  /// Whether the project, the user's file or the environment has a setting with this pattern.
+  private func isConfigured(_ pattern: String) -> Bool {
     let environment: [String: String] = ProcessInfo.processInfo.environment
     let files: [String] = settings + [environment["npm_config_userconfig"] ?? (environment["HOME"] ?? "") + "/.npmrc"]
-    return files.contains { BuildFiles.text($0)?.contains("fetch-retr") == true }
-      || environment.keys.contains { $0.lowercased().contains("fetch_retr") }
+    return (files.compactMap(BuildFiles.text) + environment.keys).contains {
+      $0.range(of: pattern, options: [.regularExpression, .caseInsensitive]) != nil
+    }
   }
 
   private func unreachableRegistry(from folder: String) -> String? {
