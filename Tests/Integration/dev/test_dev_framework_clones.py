@@ -100,6 +100,15 @@ class Clones(BuildCase):
             done = command("invoke", name, folder=folder, environment=self.environment)
             self.assertIn(text, done.stdout, done.stderr)
 
+    def test_the_outdir_of_a_cdk_application_is_replaced(self) -> None:
+        program = "const { outdir } = new (require('./core/lib/app.js').App)({outdir: 'cdk.out'});"
+        program += STACKS.replace("env.CDK_OUTDIR", "outdir")
+        files = {"cdk.json": {"app": "node app.js"}, "app.js": program, "orders/index.js": returning("orders"), "users/index.js": "",
+                 "core/lib/app.js": "exports.App = class { constructor(props) { this.outdir = props.outdir; } };"}
+        with Dev(self.project(files), environment=self.environment, port=free_port(2)) as dev:
+            self.assertEqual(get(dev.port + 1, "/", host="localhost").body, b"orders")
+            self.assert_only_files(files)
+
     def test_bundling_gives_modules_their_names_and_packages(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "top", "1.0")
@@ -203,7 +212,8 @@ class Clones(BuildCase):
         dev = self.serve(code | {".chalice/config.json": settings})
         self.assert_body(dev, "1", "/api/a")
         self.assertIn(".chalice/policy-dev.json is absent", dev.process.output)
-        self.assertIn("Chalice does not deploy loose.py; move", dev.process.output)
+        with Dev(self.folder, environment=self.environment) as again:
+            self.assertIn("Chalice does not deploy loose.py; move", again.process.output)
         protected = settings | {"api_gateway_policy_file": "callers.json"}
         self.assertIn("callers.json", self.failure(code | {".chalice/config.json": protected}).splitlines()[-1])
 

@@ -59,6 +59,7 @@ struct FrameworkTools {
     var failure: ToolFailure = ToolFailure(folder: folder ?? project.folder)
     do {
       try command.run { line in
+        if line.hasPrefix("tidegate warning: ") { return context.note(TerminalText.singleLine(String(line.trimmingPrefix("tidegate ")))) }
         if !line.hasPrefix(ToolFailure.stepLabel) { context.progress("  " + line) }
         failure.read(line)
       }

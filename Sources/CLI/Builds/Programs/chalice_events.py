@@ -20,6 +20,11 @@ generate_function: "Any" = getattr(package.SAMTemplateGenerator, "_generate_lamb
 load_application: "Any" = cli.CLIFactory.load_chalice_app
 
 
+def warn(text: str) -> None:
+    """FrameworkTools.swift stores a line with this label, and prints it at each start."""
+    print("tidegate warning:", text, file=sys.stderr)
+
+
 def add_notification(_: object, event: "Any", template: "Any") -> None:
     function = package.to_cfn_resource_name(event.lambda_function.resource_name)
     rules = [{"Name": name, "Value": getattr(event, name)} for name in ("prefix", "suffix") if getattr(event, name)]
@@ -48,8 +53,7 @@ def warn_of_unpackaged_modules() -> None:
     names = {file[len(root):].split("/")[0] for file in files if file.startswith(root) and "/site-packages/" not in file}
     unpackaged = sorted(names - {"app", "app.py", "chalicelib", "vendor"})
     if unpackaged:
-        print(f"warning: Chalice does not deploy {', '.join(unpackaged[:10])}; move that code into chalicelib before you deploy",
-              file=sys.stderr)
+        warn(f"Chalice does not deploy {', '.join(unpackaged[:10])}; move that code into chalicelib before you deploy")
 
 
 def load_explaining(*arguments: object, **named: object) -> object:
@@ -68,8 +72,8 @@ def derive_policy_or_warn(source: str) -> object:
     try:
         return derive_policy(source)
     except Exception as error:
-        print(f"warning: Chalice cannot derive an IAM policy from app.py ({error!r}), so the role allows no calls of the code; before you "
-              'deploy, set "autogen_policy": false in .chalice/config.json, and write .chalice/policy-STAGE.json', file=sys.stderr)
+        warn(f"Chalice cannot derive an IAM policy from app.py ({error!r}), so the role allows no calls of the code; before you "
+             'deploy, set "autogen_policy": false in .chalice/config.json, and write .chalice/policy-STAGE.json')
         return derive_policy("")
 
 
@@ -78,8 +82,8 @@ def read_policy_or_warn(generator: object, settings: object, role_policy: "Any")
     if os.path.exists(role_policy.filename):
         read_policy(generator, settings, role_policy)
         return
-    print(f"warning: {os.path.relpath(role_policy.filename)} is absent, so the role allows no calls of the code; before you deploy, "
-          'create it, or name yours as "iam_policy_file" in .chalice/config.json', file=sys.stderr)
+    warn(f"{os.path.relpath(role_policy.filename)} is absent, so the role allows no calls of the code; before you deploy, "
+         'create it, or name yours as "iam_policy_file" in .chalice/config.json')
     role_policy.document = derive_policy("")
 
 

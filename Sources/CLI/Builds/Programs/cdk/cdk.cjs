@@ -127,6 +127,13 @@ function wrapNestedStack({ NestedStack: { prototype } }) {
   };
 }
 
+// With `outdir: 'cdk.out'`, the stacks would be written into the project.
+function wrapApp(exports) {
+  exports.App = new Proxy(exports.App, {
+    construct: (target, [props], subclass) => Reflect.construct(target, [props?.outdir ? { ...props, outdir: output } : props], subclass),
+  });
+}
+
 function wrapCode({ Code }) {
   Code.fromDockerBuild = (folder, options) => {
     const command = [fs.readFileSync(path.resolve(folder, options?.file ?? 'Dockerfile'), 'utf8')];
@@ -189,6 +196,7 @@ Module.prototype.load = function (file, ...rest) {
   if (file.endsWith('/aws-lambda/lib/code.js')) wrapCode(this.exports);
   if (file.endsWith('/aws-cdk-lib/aws-cognito/lib/user-pool-client.js')) wrapPoolClient(this.exports, this.require('../../core'));
   if (file.endsWith('/@aws-cdk/core/lib/nested-stack.js')) wrapNestedStack(this.exports);
+  if (file.endsWith('/core/lib/app.js') && this.exports.App) wrapApp(this.exports);
   if (file.endsWith('/core/lib/stack.js') && this.exports.Stack) wrapStack(this.exports);
 };
 fs.readFileSync = function (file, ...rest) {
