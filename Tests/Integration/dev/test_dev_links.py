@@ -58,7 +58,8 @@ class Links(BuildCase):
                          Own=resource("Serverless::Api", StageName="v", DefinitionBody=document),
                          Guard=function(AUTHORIZER.replace('"*"', 'event["methodArn"]')),
                          Hello=function(answering("hi"), a="Api", b="Api", c="Own"))
-        folder = self.project({"template.yaml": stack, "template-other.yaml": template(A=inline("a"))})
+        folder = self.project({"template.yaml": stack, "template-other.yaml": template(A=inline("a")),
+                               "template-old.yaml": template(A=inline("a")), "template-built.yaml": "# ::Function CodeUri: 's3://a/b'"})
         with Dev(folder, environment=self.environment, port=free_port(2)) as dev:
             self.assertEqual([dev.get(path, fields=[("Authorization", "good")]).status for path in ("/v/a", "/v/b")], [200, 403])
             dev.wait_for("that policy is cached")

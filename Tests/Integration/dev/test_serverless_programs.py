@@ -137,8 +137,10 @@ class Obstacles(BuildCase):
         self.assertIn("apricot", self.output())
 
     def test_an_unknown_key_is_named_with_its_path(self) -> None:
-        dev = self.serve({"app.js": CODE, "serverless.js": "module.exports = " + configuration("'a'").replace('"timeout"', '"colour"')})
+        program = configuration("'a'").replace('"timeout"', '"colour"').replace('/hello"', '/hello", size: 1')
+        dev = self.serve({"app.js": CODE, "serverless.js": "module.exports = " + program})
         self.assertIn("`colour` is not a key that Tidegate reads in `functions.app`", dev.process.output)
+        self.assertIn("`size` is not a key that Tidegate reads in `functions.app.events.0`", dev.process.output)
 
     def test_a_later_parent_without_paths_keeps_those_of_an_earlier_one(self) -> None:
         self.prepare("import {word} from '@lib/myWord'", {"tsconfig.json": {"extends": ["./src/paths.json", "./strict.json"]},

@@ -114,13 +114,13 @@ public enum DevCommand {
     return MasterExit.badStart
   }
 
-  /// A template such as `template-python.yaml` beside the usual one. The output of `sam package` names its code in S3.
+  /// A template such as `template-python.yaml` beside the usual one, unless it is a backup, nested, or the output of `sam package`.
   private static func variant(of options: DevOptions) -> String? {
-    guard ["template.yaml", "template.yml"].contains(options.file) else { return nil }
+    guard let file = options.file, ["template.yaml", "template.yml"].contains(file), let main = BuildFiles.text(file) else { return nil }
     return BuildFiles.names(in: ".").first { name in
-      guard name.range(of: #"^template[-_.][\w.-]+\.ya?ml$"#, options: .regularExpression) != nil else { return false }
-      let text: String = BuildFiles.text(name) ?? ""
-      return !options.siblings.contains(name) && text.contains("::Function") && !text.contains("CodeUri: s3://")
+      let isVariant: Bool = name.range(of: #"^template[-_.](?!old|bak|backup|orig)[\w.-]+\.ya?ml$"#, options: .regularExpression) != nil
+      guard isVariant, !options.siblings.contains(name), !main.contains(name), let text = BuildFiles.text(name) else { return false }
+      return text.contains("::Function") && text.range(of: #"CodeUri: ["']?s3://|S3Bucket:"#, options: .regularExpression) == nil
     }
   }
 }

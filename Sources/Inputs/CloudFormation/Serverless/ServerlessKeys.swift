@@ -55,7 +55,8 @@ struct ServerlessKeys {
     for (name, value) in map.members where !section.names.contains(name) && expansion.charge(16_384, at: value.origin) {
       let hint: String = NearMiss.nearest(to: name, among: section.names).map { " (did you mean `\($0)`?)" } ?? ""
       // The result of a serverless.ts has no lines, so only the path shows where the key is.
-      let parent: String = map.origin?.pointer.tokens.isEmpty == false ? place(map) : "this place"
+      let path: String = (value.origin?.pointer.tokens ?? []).dropLast().suffix(6).joined(separator: ".")
+      let parent: String = path.isEmpty ? "this place" : "`\(Shown.text(path))`"
       let message: String = "`\(Shown.text(name))` is not a key that Tidegate reads in \(parent)\(hint)"
       let isLikeOne: Bool =
         section.isClosed || ServerlessKeys.protections.contains(name)

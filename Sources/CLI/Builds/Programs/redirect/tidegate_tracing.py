@@ -34,8 +34,9 @@ def statement(file: str, number: int) -> "Any":
 def source(file: str, node: "Any") -> str:
     head = ast.walk(getattr(node, "test", ast.Pass(lineno=node.lineno)) if hasattr(node, "body") else getattr(node, "subject", node))
     last = max(getattr(each, "end_lineno", 0) or getattr(each, "lineno", 0) for each in head)
-    lines = [re.sub(r"""(^|\s)#[^"']*$""", " ", each) for each in linecache.getlines(file)[node.lineno - 1:last]]
-    return " ".join("".join(lines).split())
+    text = "".join(linecache.getlines(file)[node.lineno - 1:last])
+    has_long_string = re.search(r'''["']{3}''', text)
+    return " ".join((text if has_long_string else re.sub(r"""(?m)(^|\s)#[^"'\n]*$""", " ", text)).split())
 
 
 def quoted(file: str, node: "Any") -> str:
