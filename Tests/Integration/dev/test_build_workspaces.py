@@ -280,6 +280,8 @@ class Node(ProductionCase):
         self.assertIn("hoisted; package.json lists it", dev.get("/hello").body.decode())
         write(self.folder, {"api/index.ts": requiring("indirect")})
         self.assertIn("indirect; correct the failed installation", dev.get("/hello").body.decode())
+        write(self.folder, {"api/index.ts": requiring("hoisted"), "api/package.json": {"dependencies": {}}})
+        self.assertIn("hoisted; add hoisted to package.json", dev.get("/hello").body.decode())
 
     def test_a_bundle_has_the_files_of_its_patterns_and_sams_target(self) -> None:
         code = """let body; export const handler = async () =>

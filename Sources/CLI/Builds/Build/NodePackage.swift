@@ -55,8 +55,9 @@ struct NodePackage {
     }.mapValues { $0 + "/src" }
   }
 
-  /// With those of the workspace's root, which its members can import too.
+  /// With those of the workspace's root, which its members can import too. A member without dependencies starts no installation.
   var listedNames: [String] {
+    guard !dependencies(withDevelopment: true).isEmpty else { return [] }
     let root: NodePackage? = (try? workspace()).flatMap { try? NodePackage(firstOf: [$0.root], context: context) }
     return (dependencies(withDevelopment: true) + (root?.dependencies(withDevelopment: true) ?? [])).map(\.name)
   }
