@@ -135,6 +135,7 @@ class TerraformOmissions(TerraformCase):
     def test_the_step_for_the_units_of_terragrunt_works(self) -> None:
         done = command("dev", folder=self.project(UNITS), environment=self.environment)
         self.assertIn("write a main.tf that calls them as modules", done.stderr)
+        self.assertNotIn("tidegate dev api/main.tf", done.stderr)
         root = CALL.replace("./app", "./function") + '\nmodule "api" {\nsource = "./api"\narn = module.app.arn\n}'
         self.assertEqual(self.serve(UNITS | {"main.tf": root}).get("/").status, 200)
 

@@ -81,6 +81,13 @@ public struct TerraformModule {
     return " (Terragrunt's files are not read; if its units need each other, write a main.tf that calls them as modules with their inputs)"
   }
 
+  /// Whether Terragrunt joins these results of `roots` into an API, which none of them could serve alone.
+  public static func areTerragruntParts(_ files: [String], among folders: [String]) -> Bool {
+    guard !terragruntAdvice(among: folders).isEmpty else { return false }
+    let modules: [TerraformModule] = files.map { TerraformModule(folder: BuildFiles.parent(BuildFiles.absolute($0))) }
+    return modules.contains(where: \.hasAPI) && !modules.contains { $0.callsRemoteModule || $0.hasAPI && $0.hasFunction }
+  }
+
   /// The result of `roots` that has an API, if no other can have one. What a remote module declares is not known.
   /// An API without a function of its own probably needs those of another root, so it is not chosen.
   public static func onlyAPI(among files: [String]) -> String? {

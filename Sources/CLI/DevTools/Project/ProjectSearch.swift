@@ -11,8 +11,8 @@ import Runtime
 struct ProjectSearch {
   private typealias Candidate = ProjectCandidate
 
-  private static let foldersMax: Int = 2_000
-  private static let templatesMax: Int = 100
+  static let foldersMax: Int = 2_000
+  static let templatesMax: Int = 100
   private static let applicationsMax: Int = 8
   private static let fileBytesMax: Int = 2 << 20
   private static let skippedFolders: Set<String> = [
@@ -182,11 +182,14 @@ struct ProjectSearch {
     guard !groups.isEmpty else {
       let place: String = folder == "." ? "this folder" : folder
       let advice: String =
-        otherTool(in: folder, searched: folders) ?? all.first.map {
+        UnreadProjectAdvice(command: command).text(for: folder, searched: folders) ?? all.first.map {
           "\(Shown.text($0.file)) has no function and no API; declare them there"
         }
         ?? "name one: `\(command) path/to/template.yaml`, or start from `tidegate init --example notes`"
       throw FunctionError("found no template or OpenAPI document in \(place)\(limit); \(advice)")
+    }
+    if groups.count == roots.count, TerraformModule.areTerragruntParts(roots, among: folders) {
+      throw FunctionError("no Terraform module has both an API and its functions\(TerraformModule.terragruntAdvice(among: folders))")
     }
     let names: [String] = groups.map { ExternalCommand([$0[0]]).description }
     let obstacle: String? = isComplete ? obstacle(toServing: groups, among: all) : "the search is incomplete"
@@ -275,51 +278,6 @@ struct ProjectSearch {
   }
 
   private func candidate(_ file: String) -> Candidate? { Candidate(file, options: options) }
-
-  /// Names the tool of a project that `dev` cannot read, from the files in the folder and directly below it, or else deeper.
-  private func otherTool(in folder: String, searched: [String]) -> String? {
-    let tools: [(ending: String, name: String)] = [
-      (".tf", "Terraform"), ("cdktf.json", "CDKTF"), (".tf.json", "Terraform"), ("Pulumi.yaml", "Pulumi"), ("sst.config.ts", "SST"),
-      ("sst.json", "SST"),
-      (".arc", "Architect"), ("claudia.json", "Claudia"), ("amplify/backend.ts", "Amplify"),
-    ]
-    let files: [String] = BuildFiles.names(in: folder).prefix(ProjectSearch.foldersMax).flatMap { name in
-      [name] + BuildFiles.names(in: "\(folder)/\(name)").map { "\(name)/\($0)" }
-    }
-    let near = tools.first { tool in files.contains { $0.hasSuffix(tool.ending) } }
-    if near == nil, let advice = ProjectSearch.absentSettings(among: files.map { "\(folder)/\($0)" }) { return advice }
-    let deeper: [String] = searched.flatMap { path in BuildFiles.names(in: path + ".").map { path + $0 } }
-    guard let tool = near ?? tools.first(where: { tool in deeper.contains { $0.hasSuffix(tool.ending) } }) else { return nil }
-    if tool.name == "Terraform" { return "its Terraform files declare no function and no API; name a root module's main.tf" }
-    if tool.name == "SST" {
-      return "SST needs an AWS account to evaluate a project, so `dev` cannot run it; with SST 2, run `npx sst build` and then "
-        + "`\(command) .sst/dist`; SST 3 makes no template, so list its routes and handlers in a serverless.yml"
-    }
-    return "\(tool.name) projects are not supported by `dev`; "
-      + (tool.ending.hasSuffix("tf.json") ? "apply it to a node (docs/guides/terraform.md)" : "describe its API in a SAM template")
-  }
-
-  /// Many repositories leave out their tool's settings, which can hold secrets.
-  private static func absentSettings(among files: [String]) -> String? {
-    let all: [String] =
-      files + files.filter { $0.hasSuffix("/.chalice") }.flatMap { path in BuildFiles.names(in: path).map { "\(path)/\($0)" } }
-    for file in all {
-      if file.hasSuffix("/.chalice/config.json") { return "the search skips environments and build output; name \(Shown.text(file))" }
-      let target: String = file.dropLast(BuildFiles.name(file).count + 1) + SampleFiles.target(of: "/" + BuildFiles.name(file))
-      guard target != file, ProjectOptions.conventionalFiles.contains(where: { target.hasSuffix("/" + $0) }) else { continue }
-      return "the project has only a sample of its settings; run `\(ExternalCommand(["cp", file, target]))`, and fill in its values"
-    }
-    let tools: [(sign: String, advice: String)] = [
-      ("chalice", #"Chalice needs .chalice/config.json beside app.py; create it with {"version": "2.0", "app_name": "app"}"#),
-      ("zappa", "Zappa needs zappa_settings.json; create it with `zappa init`"),
-      ("aws_cdk", #"the CDK needs cdk.json; create it with {"app": "python3 app.py"}"#),
-      ("mangum", "add a serverless.yml whose function has the Mangum object as its `handler`, and the event `httpApi: '*'`"),
-      ("flask", "a Flask application needs a tool that deploys it to Lambda; create its settings with `zappa init`"),
-    ]
-    let sources: [String] = files.filter { ["app.py", "requirements.txt", "Pipfile"].contains(BuildFiles.name($0)) }
-    let texts: [String] = sources.prefix(templatesMax).compactMap { BuildFiles.text($0) }
-    return tools.first { tool in texts.contains { $0.contains(tool.sign) } }?.advice
-  }
 
   /// The saved output of `cdk synth`, `chalice package` or Zappa is the same application as the project beside it.
   private static func isSynthesized(_ file: String) -> Bool {
