@@ -45,6 +45,26 @@ class AbsentSettings(BuildCase):
         self.assertIn(b"tow does not exist", dev.get("/slip").body)
         self.assertNotIn("without that layer", dev.process.output)
 
+    def test_fifo_names_an_api_definition_and_an_absent_state_machine_file(self) -> None:
+        def queue(name: object) -> object:
+            return {"Type": "AWS::SQS::Queue", "Properties": {"FifoQueue": True, "QueueName": name}}
+
+        include = {"Fn::Transform": {"Name": "AWS::Include", "Parameters": {"Location": {"Ref": "ApiDefinitionLocation"}}}}
+        variables = {"A": {"Fn::Sub": "${One.QueueName} ${Two.QueueName}"}, "ATHENA_TABLE": "points"}
+        stack = template(
+            One=queue({"Ref": "Jobs"}), Two=queue("{{resolve:ssm:/shop/mails}}"),
+            Flow={"Type": "AWS::Serverless::StateMachine", "Properties": {"DefinitionUri": "flow.asl.json"}},
+            Api={"Type": "AWS::Serverless::Api", "Properties": {"StageName": "v", "DefinitionBody": include}},
+            Hello=python(Events={}, Environment={"Variables": variables}))
+        stack["Parameters"] = {name: {"Type": "String"} for name in ("Jobs", "ApiDefinitionLocation")}
+        uri = {"Fn::Sub": "arn:aws:apigateway:${AWS::Region}:lambda:path/2015-03-31/functions/${Hello.Arn}/invocations"}
+        operation = {"x-amazon-apigateway-integration": {"type": "aws_proxy", "httpMethod": "POST", "uri": uri}}
+        document = {"openapi": "3.0.1", "info": {"title": "shop", "version": "1"}, "paths": {"/a": {"get": operation}}}
+        dev = self.serve({"template.yaml": stack, "openapi.yml": document, "src/index.py": HANDLER})
+        self.assert_body(dev, "jobs.fifo mails.fifo", "/v/a")
+        self.assertIn("flow.asl.json does not exist here", dev.process.output)
+        self.assertNotIn("the table points", dev.process.output)
+
     def test_a_table_of_unknown_name_is_created_and_a_failed_queue_is_explained(self) -> None:
         table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "{{resolve:ssm:/shop/users}}"}}
         topic = {"Type": "AWS::SNS::Topic", "Properties": {"KmsMasterKeyId": {"Fn::ImportValue": "key"}}}

@@ -196,6 +196,13 @@ class Clones(BuildCase):
         with Dev(self.project(files), "--env", "FIRST=given", environment=self.environment) as dev:
             self.assert_body(dev, "given-kept", "/api/given-kept")
 
+    def test_a_chalice_application_runs_from_a_package_with_a_warning(self) -> None:
+        self.environment |= WITH_CHALICE
+        code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
+        dev = self.serve({".chalice/config.json": {"version": "2.0", "app_name": "shop"}, "app/__init__.py": code})
+        self.assert_body(dev, "1", "/api/a")
+        self.assertIn("Chalice does not deploy the package app", dev.process.output)
+
     def test_an_application_runs_although_chalice_cannot_derive_its_policy(self) -> None:
         code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
         code += "try:\n import chalice.analyzer\n chalice.analyzer.SymbolTableTypeInfer.visit_Return = None\nexcept ImportError: pass"

@@ -20,7 +20,7 @@ struct ChaliceGenerator {
   func run(_ tools: inout FrameworkTools) throws -> GeneratedProject {
     tools.context.inputs.formUnion(["app.py", "chalicelib", ".chalice"].map { "\(project.folder)/\($0)" })
     let name: String = try ChaliceGenerator.applicationName(in: project.file)
-    guard ["/app.py", "/app"].contains(where: { BuildFiles.exists(project.folder + $0) }) else {
+    guard ["/app.py", "/app/__init__.py"].contains(where: { BuildFiles.exists(project.folder + $0) }) else {
       throw FunctionError("Chalice needs \(BuildFiles.shown(project.folder + "/app.py")); create it, and define or import `app` there")
     }
     try tools.usePython(with: "chalice", from: "chalice")
@@ -29,6 +29,11 @@ struct ChaliceGenerator {
     defer { BuildFiles.remove(copy) }
     try BuildFiles.copySource(project.folder, to: copy, skipping: BuildContext.generatedNames)
     for name in ["requirements.txt", "vendor", ".chalice/deployments"] { BuildFiles.remove("\(copy)/\(name)") }
+    if !BuildFiles.exists(copy + "/app.py") {
+      // Python prefers the package `app`, but Chalice also reads this file.
+      try BuildFiles.write("", to: copy + "/app.py")
+      tools.context.note("warning: Chalice does not deploy the package app; move its code into app.py and chalicelib before you deploy")
+    }
     if project.file != project.marker { try BuildFiles.write(BuildFiles.text(project.file) ?? "", to: copy + "/.chalice/config.json") }
     let isPython2: Bool = tools.isPython2
     if isPython2 { _ = try? ExternalCommand(["python", "-m", "lib2to3", "-wn", "."], in: copy, adding: tools.environment).run() }

@@ -26,7 +26,9 @@ public final class LocalResources {
       if let mistake = resource.mistakes[name] {
         outcome.warning = "\(subject) is not created: \(mistake)" + (mistake.contains("; ") ? "" : "; correct its properties")
       } else if !aws.server.hasFailed {
-        outcome.warning = "\(subject) is not created, because \(Shown.text(name)) has no value; set it with --value"
+        let isFile: Bool = [".json", ".yaml", ".yml"].contains(where: name.hasSuffix)
+        let problem: String = isFile ? "does not exist here; create that file, or name another" : "has no value; set it"
+        outcome.warning = "\(subject) is not created, because \(Shown.text(name)) \(problem) with --value"
       }
       return outcome
     }

@@ -71,7 +71,7 @@ struct LocalValues {
     }
     if let least = declaration["MinValue"] { return least.stringValue ?? least.text() }
     if declaration["Type"] == "Number" { return "1" }
-    let text: String = LocalValues.text(for: name)
+    let text: String = LocalValues.text(for: name) + LocalValues.nameSuffix(for: name, in: inventory.resources)
     let length: Int = declaration["MinLength"].flatMap { Int($0.stringValue ?? $0.text()) } ?? 0
     return text + String(repeating: "0", count: min(max(length, text.count), text.count + 4_096) - text.count)
   }
@@ -124,7 +124,8 @@ struct LocalValues {
         let text: String = short.count >= 3 ? short : label(for: name)
         let owner: String = name.hasPrefix("file(") && !name.contains("../") ? stack.settings.name + name : name
         owners[text] = owners[text] ?? owner
-        values[name] = owners[text] == owner ? text : text + "-" + String(StableHash.hash(owner), radix: 36)
+        let unique: String = owners[text] == owner ? text : text + "-" + String(StableHash.hash(owner), radix: 36)
+        values[name] = unique + nameSuffix(for: name, in: [entry])
       }
       let variables: [String] = entry.functionName == nil ? [] : entry.doubts + MissingValue.names(in: entry.properties.stringValue ?? "")
       for name in variables where absentFiles.contains(name) { values[name] = "{}" }
@@ -144,6 +145,17 @@ struct LocalValues {
     if word.hasSuffix("region") { return region }
     if ["awsaccountid", "accountid", "account"].contains(word) { return ExecuteAPISettings().account }
     return word.hasSuffix("stage") || word.hasSuffix("stagename") || ["env", "environment"].contains(word) ? "dev" : nil
+  }
+
+  /// `.fifo` for a value that ends the name of a FIFO queue or topic.
+  private static func nameSuffix(for value: String, in resources: [StackInventory.Entry]) -> String {
+    let isOrdered: Bool = resources.contains { entry in
+      ["Queue", "Topic"].contains { kind in
+        [true, "true"].contains(entry.properties[at: "Fifo" + kind])
+          && entry.properties[text: kind + "Name"]?.hasSuffix(MissingValue.marker(value)) == true
+      }
+    }
+    return isOrdered ? ".fifo" : ""
   }
 
   private static func label(for name: String) -> String {

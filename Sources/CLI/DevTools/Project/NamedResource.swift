@@ -73,6 +73,8 @@ struct NamedResource: Hashable {
 
   private static func kind(ofSetting name: String) -> Kind? {
     let letters: String = name.lowercased().filter(\.isLetter)
+    // The tables of these services are not in DynamoDB.
+    if ["athena", "glue", "timestream", "redshift"].contains(where: letters.hasPrefix), letters.contains("table") { return nil }
     let endings: [(text: String, kind: Kind)] = [("bucket", .bucket), ("queue", .queue), ("table", .table), ("eventbus", .bus)]
     return endings.first { letters.hasSuffix($0.text) || letters.hasSuffix($0.text + "name") }?.kind
   }

@@ -38,10 +38,18 @@ struct RemoteCodeSearch {
       let name: String = BuildFiles.name(address)
       var files: [String] = folders.map { "\($0)/\(name)" }.filter { $0 != template && BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
       if files.count > 1 { files.removeAll { !$0.hasPrefix(BuildFiles.parent(template) + "/") } }
+      if addresses.count == 1, MissingValue.names(in: name).contains(where: RemoteCodeSearch.namesDefinition) {
+        files = ProjectOptions.documentFiles.map { BuildFiles.parent(template) + "/" + $0 }.filter(BuildFiles.exists)
+      }
       let hasRival: Bool = addresses.contains { $0 != address && BuildFiles.name($0) == name }
       if files.count == 1, !hasRival { found[StackInventory.anyAddress(like: address)] = files[0] }
     }
     return found
+  }
+
+  /// Whether a parameter is called like `ApiDefinitionLocation`. The OpenAPI document beside the template then stands for it.
+  private static func namesDefinition(_ parameter: String) -> Bool {
+    parameter.range(of: "(?i)api.?(def|spec|doc)|openapi|swagger", options: .regularExpression) != nil
   }
 
   private func source(of code: StackInventory.RemoteCode, id: String) -> String? {
