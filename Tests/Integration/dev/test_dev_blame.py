@@ -123,6 +123,8 @@ def assigned(event, text="{}"):
     text["id"] = 1
 def sample(event):
     open(".env.dev")
+def login(event):
+    return __import__("elder").refuse_login()
 def token(event):
     raise ValueError("Not enough segments")
 def handler(event, context):
@@ -175,6 +177,7 @@ def parse(settings): settings["boundary"].decode()
 def refuse(value): raise TypeError("odd")
 def connect(service_url): raise Exception("service_url is required")
 def decode(path): raise OSError("no image")
+def refuse_login(): return {"statusCode": 403, "body": '{"detail":"Invalid username/password."}'}
 def load(kind):
     kind(name="a")
 def match(text): raise TypeError("expected string or bytes-like object")  # as re does before Python 3.11
@@ -222,6 +225,7 @@ STEPS: dict[str, str] = {
     "assigned": "parse it with json.loads(text)",
     "sample": "copy env-sample to .env.dev",
     "token": "the project creates tokens at sign.py:1",
+    "login": "lambda-python manage.py createsuperuser",
     "unset": "--env LINK_BUCKET",
 }
 USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "users"}}

@@ -52,12 +52,15 @@ class Links(BuildCase):
                       for name, owner in paths.items()}
             return resource("Serverless::Function", InlineCode=code, Runtime=PYTHON, Handler="index.handler", Timeout=60, Events=events)
 
-        auth = {"DefaultAuthorizer": "Guard", "Authorizers": {"Guard": {"FunctionArn": arn("Guard")}}}
+        uncached = {"FunctionArn": arn("Narrow"), "Identity": {"ReauthorizeEvery": 0}}
+        auth = {"DefaultAuthorizer": "Guard", "Authorizers": {"Guard": {"FunctionArn": arn("Guard")}, "Narrow": uncached}}
         document = {"swagger": "2.0", "info": {"title": "own", "version": "1"}, "paths": {"/c": {"get": {"responses": {}}}}}
         stack = template(Api=resource("Serverless::Api", StageName="v", Auth=auth),
                          Own=resource("Serverless::Api", StageName="v", DefinitionBody=document),
                          Guard=function(AUTHORIZER.replace('"*"', 'event["methodArn"]')),
-                         Hello=function(answering("hi"), a="Api", b="Api", c="Own"))
+                         Narrow=function(AUTHORIZER.replace('"*"', 'event["methodArn"] + "/other"')),
+                         Hello=function(answering("hi"), a="Api", b="Api", c="Own", d="Api"))
+        stack["Resources"]["Hello"]["Properties"]["Events"]["d"]["Properties"]["Auth"] = {"Authorizer": "Narrow"}
         folder = self.project({"template.yaml": stack, "template-other.yaml": template(A=inline("a")),
                                "template-old.yaml": template(A=inline("a")), "template-built.yaml": "# ::Function CodeUri: 's3://a/b'"})
         with Dev(folder, environment=self.environment, port=free_port(2)) as dev:
@@ -65,6 +68,8 @@ class Links(BuildCase):
             dev.wait_for("that policy is cached")
             dev.get("/v/a", fields=[("Authorization", "bad")])
             dev.wait_for("Guard); send credentials")
+            dev.get("/v/d", fields=[("Authorization", "good")])
+            dev.wait_for("Narrow); add this route to the Resource")
             self.assertIn("the event c adds no x-amazon-apigateway-integration to its route", dev.process.output)
             self.assertIn("run `tidegate dev template-other.yaml`", dev.process.output)
 

@@ -202,9 +202,11 @@ class Packages(BuildCase):
         wheel(self.wheels, "boto3", "1.99")
         wheel(self.wheels, "shelf", "3.1")
         script = "import os, sys, shelf, boto3, index\nprint(sys.argv[1], 'got', shelf.VERSION, os.environ['LAMBDA_TASK_ROOT'][-3:])"
-        files = {"template.yaml": template(Hello=python()), "src/index.py": "", "src/requirements.txt": "shelf", "seed.py": script}
-        dev = self.serve(files, "--setup", "lambda-python seed.py first; python3 seed.py second", "--setup", "python3 seed.py third")
-        self.assertEqual(set(re.findall(r"(\w+) got 3.1 src", dev.process.output)), {"first"})
+        files = {"template.yaml": template(Hello=python()), "src/index.py": "", "src/requirements.txt": "shelf", "seed.py": script,
+                 "src/seed.py": "", "src/manage.py": script}
+        dev = self.serve(files, "--setup", "lambda-python seed.py first; python3 seed.py second", "--setup", "python3 seed.py third",
+                         "--setup", "lambda-python manage.py fourth")
+        self.assertEqual(set(re.findall(r"(\w+) got 3.1 src", dev.process.output)), {"first", "fourth"})
         self.assertEqual(dev.process.output.count("write --setup 'lambda-python SCRIPT'"), 1)
 
     def test_python_stands_for_python3(self):

@@ -46,7 +46,9 @@ struct RequirementsRepair {
       if let date, reportsOpenVersions, written.leavesDependenciesOpen(in: folder + packagesPath) {
         let isPinned: Bool = written.lines.allSatisfy { $0.hasPrefix("-") || $0.contains("==") }
         let open: String = isPinned ? "the versions of indirect dependencies" : "versions"
-        context.note("warning: \(file) leaves \(open) open, so it gets the releases of \(date.day); pin them before you deploy")
+        let first: String = context.once(["open versions", date.day]) { file }
+        let subject: String = file == first ? "\(file) leaves \(open) open, so it gets" : "further lists leave versions open, so they get"
+        context.note("warning: \(subject) the releases of \(date.day); pin them before you deploy")
       }
       return folder
     }
@@ -195,9 +197,14 @@ struct RequirementsRepair {
     func versioned(_ name: String) -> String? {
       lines.first { PythonRequirements.name(in: $0) == name && $0.contains { "=<>".contains($0) } }
     }
+    var bounded: Set<String> = []
     return missingBounds.filter { rule in
       guard let version = versioned(rule.package)?.components(separatedBy: "==").dropFirst().first else { return false }
       return version.split { !$0.isNumber }.compactMap { Int($0) }.lexicographicallyPrecedes(rule.below)
-    }.flatMap(\.bounds).filter { versioned(PythonRequirements.name(in: $0)) == nil }
+    }.flatMap(\.bounds).filter { bound in
+      // The strictest bound of a package comes first.
+      let name: String = PythonRequirements.name(in: bound)
+      return versioned(name) == nil && bounded.insert(name).inserted
+    }
   }
 }

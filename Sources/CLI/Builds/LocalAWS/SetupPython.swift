@@ -52,6 +52,8 @@ struct SetupPython: Codable {
     return """
       export LAMBDA_TASK_ROOT=\(ExternalCommand.quoted(function.code))
       export PYTHONPATH="$PYTHONPATH":\(ExternalCommand.quoted(folders.joined(separator: ":")))
+      script="$LAMBDA_TASK_ROOT/$1"
+      if [ ! -e "$1" ] && [ -f "$script" ]; then shift; set -- "$script" "$@"; fi
       exec \(ExternalCommand.quoted(try builder.installer().python.executable)) -B -s
       """
   }

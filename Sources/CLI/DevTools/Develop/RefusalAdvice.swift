@@ -197,6 +197,10 @@ struct RefusalAdvice: Sendable {
     let step: String = "send credentials that the authorizer accepts in the \(fields)"
     // This is AWS's message for a policy that neither allows nor denies the route.
     guard error.message == "User is not authorized to access this resource" else { return start + step }
+    let authorizers = definitions.values.flatMap(\.authorizers).filter { each in checks.contains { $0.hasSuffix(" " + each.name) } }
+    if !authorizers.isEmpty, authorizers.allSatisfy({ $0.value.resultTTLSeconds == 0 }) {
+      return start + "add this route to the Resource of the policy that the authorizer returns, or else \(step)"
+    }
     return start + "if the same credentials passed on another route, that policy is cached, as at AWS: let its Resource cover both routes, "
       + "or set the authorizer's result TTL to 0; otherwise \(step)"
   }

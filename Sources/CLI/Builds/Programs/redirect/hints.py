@@ -258,7 +258,7 @@ def explain_status(status: str, body: str) -> None:
     elif status in ("401", "403") and {"claims", "jwt"} & set(context.get("authorizer") or ()):
         step = (step and step + "; ") + "for a role, add --claim NAME=VALUE or --user NAME --group GROUP to `tidegate token`"
     elif status in ("401", "403") and not where:
-        step = "send the credentials that the application itself issues or expects"
+        step = advice(body, "", rules("Guesses")) or "send the credentials that the application itself issues or expects"
     if status == "404" and str(event_fields.get("rawPath")).startswith(f"/{context.get('stage')}/") and step:
         step += f"; its path begins with the stage /{context['stage']}, so code that routes by path needs that prefix or the stage $default"
     if step or status.startswith("5"):

@@ -226,7 +226,7 @@ def save() -> None:
     persistence.save_all(app._build_persistence_save_dict())
 
 
-def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tuple[str, str]:
+def absent_resource(host: str, path: str, target: bytes, request: bytes, response: bytes) -> tuple[str, str]:
     """The kind of obstacle, and its description."""
     found = None
     if b"<Code>NoSuchBucket<" in response:
@@ -268,6 +268,9 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tu
         step = f"change that to a valid name such as {prefix}{name}, and {step}"
     elif kind == "table" and SETTINGS.get("declares_tables") and 0 < len(existing := sorted(tables.existing())) <= 3:
         step += f"; if it should use {' or '.join(existing)} instead, give the code that name"
+    # Code often checks for its table before it creates it.
+    if target.endswith(b".DescribeTable"):
+        step = "unless the code creates it next, " + step
     return "misnamed" if is_misnamed else "", f"the code uses the {kind} {address}, which does not exist; {step}"
 
 
@@ -321,7 +324,7 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
             kind = imitated[1].decode()
             obstacle = f"the local AWS server only imitates {kind} with empty or made-up results; pass --aws to call AWS"
         elif (status in (400, 404) or fields.get(b"x-amz-target") == b"AmazonSSM.GetParameters") and not is_own:
-            kind, obstacle = absent_resource(host, scope["path"], request, message.get("body", b""))
+            kind, obstacle = absent_resource(host, scope["path"], fields.get(b"x-amz-target", b""), request, message.get("body", b""))
             # A REST API often maps every response of a service to 200.
             reason = re.search(rb'(?i)(?:"message": ?"|<Message>)([^"<]+)', message.get("body", b""))
             if signed and reason and fields.get(b"user-agent", b"").startswith(b"AmazonAPIGateway_"):
