@@ -25,6 +25,8 @@ def handler(event, context):
 STEPS: dict[str, str] = {
     'body["name"]': "parse it with json.loads(body)",
     "app.first()": "supply a dict for `self.rows = []` (index.py:9)",
+    '[row["id"] for row in event]': "`event` is a dict, so the loop gets its keys",
+    '__import__("ssl").create_default_context(cafile="absent.pem")': "probably a TLS certificate",
     "app.prefix": "write table_prefix, or",
     "event.headers": 'write event["headers"]',
     "double(1, 2)": "agree with `def double(number):`",

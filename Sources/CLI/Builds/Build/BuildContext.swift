@@ -53,7 +53,10 @@ public final class BuildContext {
   func tolerating<Value>(_ step: () throws -> Value) throws -> Value? {
     do { return try step() } catch {
       if isProduction { throw error }
-      note("warning: \(error)")
+      // An installation that is repeated without development packages often fails in the same way.
+      let warning: String = "warning: \(error)"
+      let start: Substring? = warning.range(of: #"npm error code \w+"#, options: .regularExpression).map { warning[..<$0.upperBound] }
+      if !notices.contains(where: { $0.hasPrefix(start ?? warning[...]) }) { note(warning) }
       return nil
     }
   }

@@ -5,6 +5,7 @@ import Functions
 struct NpmOptions {
   private static let quiet: [String] = ["--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error"]
   private static let quickRetries: [String] = ["--fetch-retry-mintimeout=100", "--fetch-retry-maxtimeout=1000"]
+  private static let scopedRegistry: String = #"@[\w.-]+:registry"#
 
   /// The project's files with registry settings.
   let settings: [String]
@@ -16,12 +17,13 @@ struct NpmOptions {
   func arguments(in folder: String, versions: [String: String], lock: NodeLock? = nil) -> [String] {
     guard !context.isProduction, !isConfigured("fetch[-_]retr") else { return NpmOptions.quiet }
     let usual: [String] = NpmOptions.quiet + NpmOptions.quickRetries
-    let hasScopedRegistry: Bool = isConfigured("@[\\w.-]+:registry")
+    let hasScopedRegistry: Bool = isConfigured(NpmOptions.scopedRegistry)
     let fromURLs: [String: String] = versions.filter { $0.value.contains("/") && !$0.value.hasPrefix("npm:") }
     guard versions.keys.contains(where: { fromURLs[$0] == nil && !(hasScopedRegistry && $0.hasPrefix("@")) }) else { return usual }
     guard let registry = context.once(["npm ping"] + settings, { unreachableRegistry(from: folder) }) else { return usual }
     // The option would also keep npm from the servers that it can reach.
-    let usesOtherServers: Bool = hasScopedRegistry || !fromURLs.isEmpty || lock?.mentions(registry) == false
+    let otherRegistry: String = NpmOptions.scopedRegistry + "(?! ?= ?\(NSRegularExpression.escapedPattern(for: registry))/?(\\s|$))"
+    let usesOtherServers: Bool = isConfigured(otherRegistry) || !fromURLs.isEmpty || lock?.mentions(registry) == false
     return usesOtherServers ? usual : usual + ["--offline"]
   }
 

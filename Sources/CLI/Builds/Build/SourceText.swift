@@ -1,4 +1,4 @@
-// Searches the Python source of a project without running it.
+// Searches the source of a project without running it. By default, that is its Python source.
 import Foundation
 import Functions
 
@@ -10,10 +10,11 @@ public struct SourceText {
 
   private let files: [String]
 
-  public init(below folder: String) {
+  public init(below folder: String, endings: [String] = [".py"]) {
     let skipped: Set<String> = BuildContext.generatedNames.union(["site-packages", "vendor", "tests", "test"])
     let paths: [String] = ((try? BuildFiles.list(folder, skipping: skipped))?.entries ?? []).map(\.path)
-    files = paths.filter { $0.hasSuffix(".py") }.prefix(SourceText.filesMax).map { "\(folder)/\($0)" }
+    let sources: [String] = paths.filter { endings.contains(where: $0.hasSuffix) && !BuildFiles.name($0).hasPrefix("test_") }
+    files = sources.prefix(SourceText.filesMax).map { "\(folder)/\($0)" }
   }
 
   /// Whether there is source, and all of it is searched.

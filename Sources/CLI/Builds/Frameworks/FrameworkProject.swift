@@ -103,6 +103,16 @@ public struct FrameworkProject: Codable, Sendable {
       && !source.contains("(?i)apigateway|function_?url|aws_sam|chalice[.(]|CfnInclude")
   }
 
+  /// Whether this is a CDK application in Node.js that shows no sign of a function or an API, such as the network of another project.
+  public var hasOnlyInfrastructure: Bool {
+    let command: String = kind == .cdk ? (try? BuildFiles.document(file))?["app"]?.stringValue ?? "" : ""
+    guard command.hasSuffix(".ts") || command.hasSuffix(".js") else { return false }
+    let source: SourceText = SourceText(below: folder, endings: [".ts", ".js"])
+    let signs: String =
+      #"(?i)(aws-cdk|constructs)[\w/-]*(lambda|apigateway|sam\b|include)|aws_(lambda|apigateway)|new [\w.]*(Function|Api)\("#
+    return source.isComplete && !source.contains(signs)
+  }
+
   /// Whether this is a CDK application that deploys a Chalice application.
   public var wrapsChalice: Bool { kind == .cdk && SourceText(below: folder).contains(#"^(from|import) (chalice\.cdk|cdk_chalice)\b"#) }
 

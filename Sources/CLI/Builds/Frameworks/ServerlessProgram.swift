@@ -51,23 +51,35 @@ public struct ServerlessProgram {
     }
   }
 
-  /// Whether only one of the programs can have functions, or the folder is a workspace of Nx, Lerna or a Node.js package manager.
+  /// Whether only one of the programs can have functions, their folders are named as services, or `folder` is a workspace of Nx, Lerna
+  /// or a Node.js package manager.
   public static func areOneApplication(_ files: [String], in folder: String) throws -> Bool {
     // A program that spells out its service has no other keys, unless it merges in another object.
     let withFunctions: [String] = files.filter { file in
       let text: String = BuildFiles.text(file) ?? ""
       return !text.contains("provider") || ["functions", "...", "merge", "assign"].contains(where: text.contains)
     }
-    if withFunctions.count == 1 { return true }
+    let areServices: Bool = files.allSatisfy { $0.range(of: servicePath, options: .regularExpression) != nil }
+    if withFunctions.count == 1 || areServices { return true }
     return try BuildFiles.exists(folder + "/nx.json") || NodeWorkspace(root: BuildFiles.absolute(folder)) != nil
   }
 
+  /// Whether another service reads the outputs of this program's stack. Only the program's folder shows its name without running it.
+  public static func isUsed(_ program: String, by service: String) -> Bool {
+    BuildFiles.text(service)?.contains("${cf:" + BuildFiles.name(BuildFiles.parent(BuildFiles.absolute(program))) + "-") == true
+  }
+
+  /// Such as `orders-service/serverless.ts` or `services/orders/serverless.ts`.
+  private static let servicePath: String = #"(?i)(service|services/[^/]+)/[^/]+$"#
   private static let loader: String = String(cString: tg_program_serverless_loader)
   private static let timeoutSeconds: Int = 120
+  private static let attemptsMax: Int = 20
+  /// The warning in a result that depends on made-up variables.
+  private static let assumptionsFile: String = "/assumptions.txt"
 
   /// Absolute.
   let file: String
-  let options: ProjectOptions
+  var options: ProjectOptions
   let context: BuildContext
   /// The arguments of the loader's `evaluateVariable`, as JSON. Nil for a whole configuration.
   var request: String?
@@ -90,7 +102,7 @@ public struct ServerlessProgram {
     do {
       let output: String = try context.result(
         of: identity, inputs: [file, folder + "/tsconfig.json", folder + "/package.json"], build: fill)
-      for warning in try Report(in: output).warnings {
+      for warning in try Report(in: output).warnings + [BuildFiles.text(output + ServerlessProgram.assumptionsFile)].compactMap(\.self) {
         context.noteAtOnce(TerminalText.singleLine("warning: \(BuildFiles.shown(file)): \(warning.prefix(1_000))"))
       }
       return output
@@ -104,12 +116,8 @@ public struct ServerlessProgram {
     chmod(output, 0o700)
     if let request { try BuildFiles.write(request, to: output + "/variable.json") }
     context.progress("Evaluating \(BuildFiles.shown(file)) with Node.js")
-    var report: Report = try run(into: output, modules: [])
-    if report.needsPackages {
-      let modules: [String] = try installPackages()
-      let allowsAbsent: Bool = modules.isEmpty && !context.isProduction && !context.notices.isEmpty
-      report = try run(into: output, modules: modules, members: workspaceMembers, allowsAbsent: allowsAbsent)
-    }
+    var report: Report = try runInstalling(into: output)
+    if report.failure != nil, withholdsCredentials { report = try runAssumingVariables(after: report, into: output) ?? report }
     context.inputs.formUnion(report.files)
     if let failure = report.failure {
       // The fix may be a file that does not exist yet.
@@ -127,6 +135,35 @@ public struct ServerlessProgram {
     context.progress("warning: it was evaluated without the packages \(Shown.text(report.absent.joined(separator: ", ")))")
     // This folder ends with the command, so the next one tries the installation again.
     return inputs + [session + "/failures"]
+  }
+
+  private func runInstalling(into output: String) throws -> Report {
+    let report: Report = try run(into: output, modules: [])
+    guard report.needsPackages else { return report }
+    let modules: [String] = try installPackages()
+    let allowsAbsent: Bool = modules.isEmpty && !context.isProduction && !context.notices.isEmpty
+    return try run(into: output, modules: modules, members: workspaceMembers, allowsAbsent: allowsAbsent)
+  }
+
+  /// After each failure, gives a local value to the unset variable that the program read last. Nil if the program still fails.
+  private func runAssumingVariables(after failed: Report, into output: String) throws -> Report? {
+    let local: DeploymentSettings = DeploymentSettings(region: options.region, hasPlaceholders: true)
+    var program: ServerlessProgram = self
+    var report: Report = failed
+    var assumed: [String] = []
+    while report.failure != nil {
+      let values: [(String, String)] = report.unset.filter { !$0.hasPrefix("AWS_") || $0.hasSuffix("REGION") }.compactMap { name in
+        (SampleFiles.value(ofVariable: name[...], besides: file) ?? local.values(for: [name])[name]).map { (name, $0) }
+      }
+      guard !report.needsPackages, assumed.count < ServerlessProgram.attemptsMax, let (name, value) = values.last else { return nil }
+      program.options.values["env:" + name] = value
+      assumed.append("\(name)=\(value)")
+      report = try program.runInstalling(into: output)
+    }
+    let warning: String =
+      "it fails without variables, so it gets \(assumed.joined(separator: ", ")); set others with --value env:NAME=VALUE"
+    try BuildFiles.write(warning, to: output + ServerlessProgram.assumptionsFile)
+    return report
   }
 
   /// The folders of the packages in the nearest workspace, by name.

@@ -22,10 +22,11 @@ public enum DevCommand {
       return refuse("--listen \(Shown.text(given.listen)): \(error.reason)")
     }
     if let problem = DevGate.problem(in: given) { return refuse(problem) }
+    let search: ProjectSearch = ProjectSearch(options: given.project, command: "")
+    var servedFiles: [String] { [options.file ?? ""] + options.siblings + options.frameworks.map(\.file) }
     func offeringOthers(_ status: Int32) -> Int32 {
-      guard status == MasterExit.badStart, given.file == nil, let file = options.file else { return status }
-      let search: ProjectSearch = ProjectSearch(options: given.project, command: "")
-      for other in search.alternatives(to: [file] + options.siblings + options.frameworks.map(\.file)).prefix(5) {
+      guard status == MasterExit.badStart, given.file == nil, options.file != nil else { return status }
+      for other in search.alternatives(to: servedFiles).prefix(5) {
         NodeCommands.complain("The project also has another application: tidegate dev \(ExternalCommand([other]))")
       }
       return status
@@ -47,6 +48,13 @@ public enum DevCommand {
     if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) ?? variant(of: options) {
       let served: String = BuildFiles.shown(options.frameworks.first?.file ?? options.file ?? "")
       report("Serving \(served); to serve \(source) instead, run `tidegate dev \(source)`")
+    }
+    let first: String? = options.frameworks.first.map { BuildFiles.shown($0.file) } ?? options.file
+    // A search of the subfolders has reported what it skipped.
+    let nested: [String] =
+      given.file == nil && first == ProjectOptions.conventionalFile ? search.nestedApplications(besides: servedFiles) : []
+    for other in nested.prefix(5) {
+      report("Another application is not served; to serve it, run `tidegate dev \(ExternalCommand([other]))`")
     }
     if options.needsLocalServer { options.serverFailure = LocalServer.install(report: report) }
     guard let folder = TemporaryFolder(prefix: "tidegate-dev") else {

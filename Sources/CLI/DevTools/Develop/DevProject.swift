@@ -132,9 +132,13 @@ struct DevProject {
       let entry: JSONValue = JSONValue.object([]).setting("code", function.code.map { .string($0) })
       return JSONMember(id, entry.setting("command", function.command.map { .array($0.map { .string($0) }) }))
     }
+    if stack.inventory.resources.contains(where: \.logicalID.isEmpty) {
+      notices.append("warning: a resource in \(BuildFiles.shown(settings.template)) has an empty logical id; name it before you deploy")
+    }
+    let values: [String: String] = settings.values.filter { !$0.key.isEmpty }
     let entry: JSONValue = [
       "template": .string(settings.template), "name": .string(settings.name), "parameters": JSONValue(texts: settings.parameters),
-      "values": JSONValue(texts: settings.values), "functions": .object(functions), "triggers": .bool(settings.startsTriggers),
+      "values": JSONValue(texts: values), "functions": .object(functions), "triggers": .bool(settings.startsTriggers),
     ]
     return (entry.setting("build", settings.build.map { .string($0) }), stack.definition.apis.map(\.id))
   }

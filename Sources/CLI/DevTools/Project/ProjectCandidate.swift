@@ -20,7 +20,7 @@ struct ProjectCandidate {
   var included: [String] { (stack?.definition.files ?? []).map { BuildFiles.absolute($0) }.filter { $0 != BuildFiles.absolute(file) } }
   var functionNames: [String]? { stack?.functionNames }
   private var recipes: [BuildRecipe] { stack?.definition.recipes ?? [] }
-  private var isStray: Bool { file.range(of: ProjectCandidate.strayPath, options: .regularExpression) != nil }
+  private var isStray: Bool { ProjectCandidate.isStray(file) }
   private var isConventional: Bool { ProjectOptions.conventionalFiles.contains(BuildFiles.name(file)) }
 
   init?(_ file: String, options: ProjectOptions) {
@@ -41,6 +41,9 @@ struct ProjectCandidate {
     needs = Set((stack.needs.values + stack.blankLinks).compactMap(stack.offerName) + stack.outsideFunctions.map { "function:" + $0 })
     needs.formUnion(recipes.flatMap(\.remoteLayers).map(StackInventory.layerKey))
   }
+
+  /// Whether the path is that of a backup or a test.
+  static func isStray(_ file: String) -> Bool { file.range(of: strayPath, options: .regularExpression) != nil }
 
   /// Without backups and tests, and with only one variant of each application.
   static func distinct(_ all: [ProjectCandidate]) -> [ProjectCandidate] {

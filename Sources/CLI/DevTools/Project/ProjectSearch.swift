@@ -60,6 +60,9 @@ struct ProjectSearch {
       NodeCommands.complain("warning: \(file) refers to a template's resources, so it is not served alone")
       chosen = nil
     }
+    if named == nil, let file = chosen, hasOnlyInfrastructure(file), alternatives(to: [file]).contains(where: TemplateFile.isProgram) {
+      chosen = nil
+    }
     guard let chosen, !BuildFiles.isFolder(chosen) || named == nil || (try? TemplateFile.all(at: chosen)) != nil else {
       return addingSharedData(to: try choose(in: chosen ?? "."))
     }
@@ -74,6 +77,19 @@ struct ProjectSearch {
     let served: [String] = files.map { BuildFiles.absolute($0) }
     return candidates(ProjectSearch.templates(below: ".").files).filter { $0.rank == 2 && !served.contains(BuildFiles.absolute($0.file)) }
       .map(\.file)
+  }
+
+  /// The projects in subfolders that have an API and are not among these files.
+  func nestedApplications(besides files: [String]) -> [String] {
+    let names: [String] = ["template.yaml", "template.yml"] + ProjectOptions.serviceFiles + FrameworkProject.markers.map(\.name)
+    // This check is much cheaper than reading the templates.
+    let found: [String] = ProjectSearch.folders(below: ".").paths.dropFirst().flatMap { folder in names.map { folder + $0 } }
+      .filter { BuildFiles.exists($0) && !files.contains($0) && !Candidate.isStray($0) }
+    return found.isEmpty ? [] : alternatives(to: files).filter(found.contains)
+  }
+
+  private func hasOnlyInfrastructure(_ file: String) -> Bool {
+    FrameworkProject(marker: file, options: options)?.hasOnlyInfrastructure == true
   }
 
   private func isPartOfTemplate(_ file: String) -> Bool {
@@ -135,7 +151,11 @@ struct ProjectSearch {
   private func choose(in folder: String) throws(FunctionError) -> [String] {
     let (files, folders, isComplete) = ProjectSearch.templates(below: folder)
     let wrapsChalice: Bool = files.contains { FrameworkProject(marker: $0, options: options)?.wrapsChalice == true }
-    let own: [String] = files.filter { !wrapsChalice || !$0.hasSuffix(".chalice/config.json") }
+    let infrastructure: [String] = files.contains(where: TemplateFile.isProgram) ? files.filter(hasOnlyInfrastructure) : []
+    for file in infrastructure {
+      NodeCommands.complain("warning: a CDK application without functions is skipped; `\(command) \(ExternalCommand([file]))` uses it")
+    }
+    let own: [String] = files.filter { !infrastructure.contains($0) && (!wrapsChalice || !$0.hasSuffix(".chalice/config.json")) }
     let all: [Candidate] = candidates(own.filter { !ProjectSearch.isSynthesized($0) && !ProjectSearch.isCompiled($0, from: files) })
     let rank: Int = max(all.map(\.rank).max() ?? 0, 1)
     var groups: [[String]] = []
@@ -209,10 +229,12 @@ struct ProjectSearch {
     }
     // Release 0.3.0 skips programs, and serves the only other application.
     if isComplete, case let others = groups.filter({ !TemplateFile.isProgram($0[0]) }), others.count == 1 {
-      for group in groups where group != others[0] {
+      let needed: [String] = groups.filter { $0 != others[0] }.map { $0[0] }.filter { ServerlessProgram.isUsed($0, by: others[0][0]) }
+      let served: [String] = others[0] + (together == nil ? [] : needed)
+      for group in groups where !served.contains(group[0]) {
         NodeCommands.complain("warning: another application is skipped; `\(command) \(ExternalCommand([group[0]]))` serves it")
       }
-      return others[0]
+      return served
     }
     guard isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1 else {
       throw FunctionError(listing + (together == nil ? "" : "\nTo serve them together, add --all."))

@@ -89,7 +89,10 @@ def release_step(error: BaseException) -> str:
         if owner and owner != user and ".vendored" not in module:
             step = f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{project.other_release(owner, installed)}"
             return extra_step(path, name) or step
-        # In a circular import, the file has the name.
+        # Python 3.7 does not mention a circular import.
+        loading = re.search(rf"(?m)^(def |class )?{name}\b", "".join(linecache.getlines(path))) and isinstance(error, ImportError)
+        if own_code.contains(path) and loading and getattr(members.get("__spec__"), "_initializing", not members):
+            return f"because {own_code.shown(path)} imports this file before it defines {name}, move this import into a function"
         if own_code.contains(path) and not re.search(rf"(?m)^[^#\n]*\b{name}\b", "".join(linecache.getlines(path))):
             step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
             return f"because {own_code.shown(path)} has no {name}, {step}"
@@ -205,8 +208,9 @@ def access_step(error: BaseException, name: str, value: object, code: str) -> st
     is_indexed = name + "[" in code and re.match(rf"{kind}\w* indices must be int(?!.*(float|Decimal))", str(error))
     is_assigned = kind == "str" and code.startswith((name + '["', name + "['")) and "support item assignment" in str(error)
     if is_indexed or is_assigned or attribute in ("get", "items", "keys") and kind in ("str", "list"):
-        is_json = isinstance(value, str) and value.lstrip().startswith(("{", "["))
-        step = f"parse it with json.loads({name})" if is_json else "take one of its items" if kind == "list" else "use it as it is"
+        if isinstance(value, str) and value.lstrip().startswith(("{", "[")):
+            return inputs.tagged("complete", f"`{name}` is a str, but is read by key; parse it with json.loads({name})")
+        step = "take one of its items" if kind == "list" else "use it as it is"
         return f"`{name}` is a {kind}, but is read by key; {step}, or supply a dict"
     if name + "(" in code and str(error) == f"'{kind}' object is not callable" and hasattr(type(value), "keys"):
         return f"`{name}` is a map; write {name}[...], or supply a function"
@@ -319,6 +323,9 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
         caller, path, call, argument = passed_from(error, name)
         made = suppliers(path, call, argument.split("[")[0].replace("self.", ""))
         assignment = source(*made[0]) if len(made) == 1 and not inspect.isfunction(value) else ""
+        loop = re.search(rf"for {re.escape(name)} in (\w+)[]:)}}]", code + " " + assignment) if type(value) is str else None
+        if loop and any(type(each.f_locals.get(loop[1])) is dict for each, _ in list(traceback.walk_tb(error.__traceback__))[-2:]):
+            return f"`{loop[1]}` is a dict, so the loop gets its keys; loop over its values, or over the list in one of its fields", "", ""
         lacks_column = isinstance(error, AttributeError) and hasattr(type(value), "__getattr__") and hasattr(type(value), "__len__")
         is_lacking = value is None or isinstance(error, LookupError) or lacks_column
         cause = trace(path, call, argument, [] if lacks_column or value else empty) if is_lacking else ""
@@ -330,7 +337,7 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
             keys = dict.fromkeys(re.findall(rf"""\b{re.escape(name)}\[["']([\w-]+)["']\](?! ?=[^=])""", inspect.getsource(frame)))
             others = ", ".join([key for key in keys if key not in value and key != error.args[0]][:12])
             cause = f"because {part} has no {error}, send that field" + (others and "; the code also reads " + others)
-        place = f" in {part}" if part else assignment and f" for {quoted(*made[0])}"
+        place = "" if inputs.kind_of(step) == "complete" else f" in {part}" if part else assignment and f" for {quoted(*made[0])}"
         rejected = rejected_input(error, values, file, node)
         if isinstance(error, KeyError) and isinstance(rejected, inputs.Step):
             choice = f", send a key that `{name}` has, or" if value else f" and `{name}` is empty in this process,"
@@ -343,6 +350,7 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
     if not cause and (is_about_absence or not isinstance(error, (TypeError, AttributeError, NameError))):
         held = [each for each in innermost(error).f_locals.values() if type(each) is str and innermost(error) is not frame]
         invented = [name for name in inputs.placeholders() if inputs.variables[name] in held + re.split(r"""[\s'"]""", str(error))]
+        invented += [name for name in inputs.placeholders() if isinstance(error, ValueError) and re.search(rf"""["']{name}["']""", code)]
         cause = trace(file, node, "", invented + (empty if is_about_absence or "" in held and isinstance(error, ValueError) else []))
     # A package may name the setting that it lacks.
     if not cause and innermost(error) is not frame and re.search("must|required|missing", str(error)):

@@ -70,6 +70,15 @@ def in_code(text: str) -> Iterator[Request]:
                 yield {name: ast.literal_eval(value) for name, value in given.items() if name in SHAPE or isinstance(value, ast.Constant)}
 
 
+def in_json(text: str) -> Iterator[Request]:
+    """A request of the CLI, or a template. A table without a name gets `*-ID-*`, the form of the name that CloudFormation generates."""
+    document = json.loads(text)
+    yield document
+    for logical_id, resource in document.get("Resources", {}).items():
+        if resource.get("Type") == "AWS::DynamoDB::Table" and "TableName" not in resource["Properties"]:
+            yield {**resource["Properties"], "TableName": f"*-{logical_id}-*"}
+
+
 def find(project: str) -> Iterator[tuple[str | None, Request, str]]:
     """Each table's name unless that is a variable, its keys and indexes, and the file."""
     for file in itertools.islice(sources(project, ".py", ".json", ".md", ".rst", ".sh", ".yml", ".yaml", "Makefile"), FILES_MAX):
@@ -77,10 +86,10 @@ def find(project: str) -> Iterator[tuple[str | None, Request, str]]:
             text = file.read_text("utf-8-sig", "replace")
             if "KeySchema" not in text and "--key-schema" not in text:
                 continue
-            for request in [json.loads(text)] if file.suffix == ".json" else in_code(text) if file.suffix == ".py" else in_commands(text):
+            for request in in_json(text) if file.suffix == ".json" else in_code(text) if file.suffix == ".py" else in_commands(text):
                 name = request.get("TableName", "")
                 shape = {key: request[key] for key in SHAPE if request.get(key)}
                 for index in shape.get("GlobalSecondaryIndexes", []):
                     index.pop("ProvisionedThroughput", None)
                 if "KeySchema" in shape:
-                    yield name if re.fullmatch(r"[\w.-]+", name) else None, shape, os.path.relpath(file, project)
+                    yield name if re.fullmatch(r"[\w.-]+|\*-\w+-\*", name) else None, shape, os.path.relpath(file, project)

@@ -2,6 +2,7 @@
 import ast
 import collections
 import contextlib
+import fnmatch
 import functools
 import hashlib
 import itertools
@@ -43,7 +44,8 @@ called_indexes: dict[str, dict[str, dict[str, str]]] = {}
 def create_as_defined(table: str) -> None:
     """A definition whose name is a variable counts only if the code uses its key and no other, and no definition has a name."""
     definitions = list(find(SETTINGS["project"]))
-    fitting = [each for each in definitions if each[0] == table]
+    fitting = [each for each in definitions if fnmatch.fnmatchcase(table, each[0] or "")]
+    definitions = [each for each in definitions if "*" not in (each[0] or "")]
     roots = [str(folder) for folder in pathlib.Path(SETTINGS["project"], "_").parents if os.path.exists(folder / ".git")]
     if not fitting and roots and roots[0] != SETTINGS["project"]:
         fitting = [each for each in find(roots[0]) if each[0] == table]
