@@ -86,7 +86,10 @@ class Routes(Case):
 class Data(Case):
     def test_a_table_is_defined_outside_the_folder_of_its_template(self) -> None:
         files = {"app/" + name: content for name, content in project({}).items()}
-        self.serve(files | {".git/HEAD": "", "db/a.json": json.dumps({"TableName": "filed", **KEY})})
+        unnamed = json.dumps({"Resources": {"Devices": {"Type": "AWS::DynamoDB::Table", "Properties": KEY}}})
+        self.serve(files | {".git/HEAD": "", "db/a.json": json.dumps({"TableName": "filed", **KEY}), "app/db/stack.json": unnamed})
+        self.probe("table('data-Devices-17L3QX').put_item(Item={'k': 1})")
+        self.dev.wait_for("db/stack.json")
         self.probe("table('filed').put_item(Item={'k': 1})")
         self.dev.wait_for("created as in db/a.json")
 

@@ -27,6 +27,8 @@ STEPS: dict[str, str] = {
     "app.first()": "supply a dict for `self.rows = []` (index.py:9)",
     '[row["id"] for row in event]': "`event` is a dict, so the loop gets its keys",
     '__import__("ssl").create_default_context(cafile="absent.pem")': "probably a TLS certificate",
+    'globals().update(INSTALLED_APPS=["storages"]) or __import__("storages")': "INSTALLED_APPS lists storages",
+    'int(os.getenv("SHOP_PIN", "<your pin>"), 16)': "pass --env SHOP_PIN=",
     "app.prefix": "write table_prefix, or",
     "event.headers": 'write event["headers"]',
     "double(1, 2)": "agree with `def double(number):`",

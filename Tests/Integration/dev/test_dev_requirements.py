@@ -36,6 +36,12 @@ class BrokenEntries(BuildCase):
             self.assertRegex(dev.process.output, warning)
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
+    def test_other_versions_are_not_tried_if_each_needs_an_absent_library(self) -> None:
+        dev = self.serve_list("top", "native==1.0")
+        self.assert_body(dev, "1.0")
+        self.assertIn("trying again without native", dev.process.output)
+        self.assertNotIn("another version of native", dev.process.output)
+
     def test_a_long_list_that_fails_repeatedly_gets_a_step(self) -> None:
         lines = ["top", "one", "two", *(f"tool{number}; python_version < '3'" for number in range(50))]
         dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": "import top\n" + versions("top"),

@@ -49,7 +49,7 @@ struct ForeignRequirements {
   }
 
   /// A package that has no wheel for this machine in any release. uv reports one at a time.
-  private func withoutWheel(among names: [String]) -> String? {
+  func withoutWheel(among names: [String]) -> String? {
     context.once(["without wheel", list.file, list.builder.runtime] + names) {
       wheelError(for: names, on: nil).flatMap { text in names.first { text.contains("you require \($0),") } }
     }

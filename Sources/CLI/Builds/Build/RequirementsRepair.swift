@@ -82,7 +82,9 @@ struct RequirementsRepair {
         if found.isFromNetwork { hasMissedDate = true }
         guard let index = found.culprit(among: list.names) else { continue }
         if found.lacksRelease(of: list.lines[index]) { withdrawn.insert(list.names[index]) }
-        if installed == nil, withdrawn.contains(list.names[index]) { throw error }
+        // The same release needs the same system library at any date.
+        let failsAlways: Bool = found.lacksTool && PythonRequirements.isPinned(list.lines[index])
+        if installed == nil, failsAlways || withdrawn.contains(list.names[index]) { throw error }
       }
     }
     guard let installed else { throw failure ?? FunctionError("cannot install \(BuildFiles.shown(list.file))") }
@@ -117,7 +119,8 @@ struct RequirementsRepair {
           change = "without the packages for another system: " + foreign.map { Shown.text($0) }.joined(separator: ", ")
         } else if let index = failure.culprit(among: list.names), !PythonRequirements.namesSource(list.lines[index]) {
           let name: String = list.names[index]
-          let relaxed: String? = failure.lacksPackage(name) ? nil : RequirementsRepair.relaxed(list.lines[index])
+          let isAlwaysCompiled: Bool = failure.lacksTool && ForeignRequirements(list: list, date: nil).withoutWheel(among: [name]) != nil
+          let relaxed: String? = failure.lacksPackage(name) || isAlwaysCompiled ? nil : RequirementsRepair.relaxed(list.lines[index])
           list.lines[index...index] = relaxed.map { [$0] } ?? []
           change = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
           let first: InstallationFailure = failures[name] ?? failure

@@ -204,6 +204,8 @@ def module_advice(name: str, code: str) -> str:
     own = unprefixed_import(name, code)
     if own:
         return f"the function has no {name}/; if its own code is meant, write `{own}`; otherwise add the package to requirements.txt"
+    if any(name in each.get("INSTALLED_APPS", ()) for each in modules()):
+        return f"INSTALLED_APPS lists {name}; remove that entry, or require its package, whose name often begins with django-"
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
         step = f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
         others = ", ".join(sorted(absent_imports() - {name})[:12])
