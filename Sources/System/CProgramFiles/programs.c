@@ -140,6 +140,10 @@ const unsigned char *const tg_program_python_packages = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_packages.py"
   , 0};
 
+const unsigned char *const tg_program_python_services = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_services.py"
+  , 0};
+
 const unsigned char *const tg_program_python_tracing = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_tracing.py"
   , 0};

@@ -78,6 +78,9 @@ def imitated(body):
     clusters = aws("ecs").list_clusters()["clusterArns"]
     if not clusters:
         raise ValueError("no cluster")
+def guarded(body):
+    name = os.getenv("GUARDRAIL", "your-guardrail")
+    aws("bedrock-runtime").apply_guardrail(guardrailIdentifier=name, guardrailVersion="1", source="INPUT", content=[])
 def misplaced(body):
     return shelf.load(os.path.abspath("views/get.py"))
 def disabled(body):
@@ -326,6 +329,7 @@ VARIABLE_STEPS: dict[str, str] = {
     "defaulted": "nothing sets SHELF_HOST, and the error names its default",
     "several": "because nothing sets FIRST, SECOND",
     "empty_json": "because nothing sets LOGIN",
+    "guarded": "name a deployed resource with --env GUARDRAIL=",
 }
 
 

@@ -13,6 +13,7 @@ public enum RedirectHooks {
     "tidegate_inputs.py": String(cString: tg_program_python_inputs),
     "tidegate_packages.py": String(cString: tg_program_python_packages),
     "tidegate_project.py": String(cString: tg_program_python_project),
+    "tidegate_services.py": String(cString: tg_program_python_services),
     "tidegate_tracing.py": String(cString: tg_program_python_tracing),
     "hints.cjs": String(cString: tg_program_node_hints), "advice.txt": FailureAdvice.source,
   ]

@@ -331,7 +331,7 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
                 warn(f"{signed[1]} refused a route's call: {reason[1][:300].decode(errors='replace')}; check the request and its mapping")
         if obstacle:
             warn(obstacle)
-            # tidegate_inputs.py reads this, so that a hint agrees with the warning.
+            # tidegate_services.py reads this, so that a hint agrees with the warning.
             field = re.sub("[^ -~]", "?", f"{kind}:{obstacle[:2000]}").strip()
             heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", field.encode())]
         await send(heads.pop())

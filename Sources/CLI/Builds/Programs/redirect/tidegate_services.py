@@ -1,0 +1,60 @@
+"""Derives a next step from a response of the local AWS server."""
+import re
+import shlex
+
+import tidegate_project as project
+from tidegate_inputs import kind_of, options, placeholders, settings, tagged, variable_step, variables
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
+
+
+def obstacle_step(field: str) -> str:
+    """For the header in which the local server repeats its warning, after the kind of obstacle."""
+    kind, _, text = field.partition(":")
+    fact, _, step = text.partition("; ")
+    names = [name for name, value in settings().items() if value and f" {value}," in fact] if kind == "misnamed" else []
+    return tagged(kind, step + ("; set the name with " + options(names) if names else ""), fact)
+
+
+def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "dict[str, Any]") -> str:
+    """For a call of the local server."""
+    obstacle = obstacle_step(result["ResponseMetadata"]["HTTPHeaders"].pop("tidegate-obstacle", ""))
+    is_misnamed = kind_of(obstacle) in ("misnamed", "refusal")
+    if operation in ("GetObject", "HeadObject") and result["ResponseMetadata"]["HTTPStatusCode"] == 404 and not is_misnamed:
+        bucket = "s3://" + request["Bucket"]
+        command = f"aws s3 mb {bucket}; aws s3 cp FILE {shlex.quote(bucket + '/' + request['Key'])}"
+        return f"because the object is absent, check any function that should write it, or upload it with --setup {shlex.quote(command)}"
+    named = [name for name, value in variables.copy().items() if value and value in str(result.get("Error", ""))]
+    invented = [name for name in placeholders() if name in named]
+    if invented and "only imitates" in obstacle:
+        return tagged(kind_of(obstacle), f"{obstacle}, and name a deployed resource with {options(invented)}")
+    if obstacle:
+        return obstacle
+    if "TableName" in request and re.search("schema|the key|for (Index )?[Kk]ey|specified index", str(result.get("Error"))):
+        if operation == "DescribeTable":
+            return ""
+        null = re.search(r"[Kk]ey (\S+) [Ee]xpected: \w [Aa]ctual: NULL", str(result["Error"]))
+        if null:
+            return f"because the key {null[1]} is None, send its value in the request, or set it in the code"
+        return project.key_step(client.describe_table(TableName=request["TableName"])["Table"])
+    if "Error" in result:
+        return variable_step(named)
+    wants_item = operation == "GetItem" or operation == "DeleteItem" and request.get("ReturnValues") == "ALL_OLD"
+    if "TableName" in request and (result.get("Count") == 0 or wants_item and not {"Item", "Attributes"} & set(result)):
+        return tagged("no item", project.seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
+    if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
+        command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{request.get('Prefix', '')}NAME")
+        return f"because the bucket has no matching object, upload one with --setup {shlex.quote(command)}"
+    if result.get("Parameters") == []:
+        command = f"aws ssm put-parameter --name {shlex.quote(request['Path'].rstrip('/') + '/NAME')} --type String --value VALUE"
+        return f"because the local server has no such parameter, create it with --setup {shlex.quote(command)}"
+    if operation == "GetSecretValue":
+        command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
+        return f"because the value comes from a local secret, store the real one with --setup {shlex.quote(command)}"
+    lists = [each for each in result.values() if isinstance(each, list)]
+    if operation.startswith("List") and lists and not any(lists):
+        step = project.creation_step(client.meta.service_model, operation, request)
+        return tagged("no item", step, f"{operation} found nothing locally")
+    return ""
