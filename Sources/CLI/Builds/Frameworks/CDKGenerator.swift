@@ -86,7 +86,7 @@ struct CDKGenerator {
         var variables: [String: String] = [:]
         // Placeholders come last, because one for an optional setting changes the application.
         for hasPlaceholders in [false, project.takesSamples && stored.isEmpty] where added.isEmpty && variables.isEmpty {
-          let local: DeploymentSettings = DeploymentSettings(region: project.defaultRegion, hasPlaceholders: hasPlaceholders)
+          let local: DeploymentSettings = DeploymentSettings(project: project, hasPlaceholders: hasPlaceholders)
           added = local.values(for: tools.lastFailure?.contextKeys ?? []).merging(documented) { $1 }.filter { values[at: $0.key] == .null }
           variables = local.values(for: tools.lastFailure?.suspectedVariables ?? []).filter { tools.environment[$0.key] == nil }
         }

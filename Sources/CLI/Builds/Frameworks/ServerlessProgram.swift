@@ -73,13 +73,10 @@ public struct ServerlessProgram {
   private static let servicePath: String = #"(?i)(service|services/[^/]+)/[^/]+$"#
   private static let loader: String = String(cString: tg_program_serverless_loader)
   private static let timeoutSeconds: Int = 120
-  private static let attemptsMax: Int = 20
-  /// The warning in a result that depends on made-up variables.
-  private static let assumptionsFile: String = "/assumptions.txt"
 
   /// Absolute.
   let file: String
-  var options: ProjectOptions
+  let options: ProjectOptions
   let context: BuildContext
   /// The arguments of the loader's `evaluateVariable`, as JSON. Nil for a whole configuration.
   var request: String?
@@ -102,7 +99,7 @@ public struct ServerlessProgram {
     do {
       let output: String = try context.result(
         of: identity, inputs: [file, folder + "/tsconfig.json", folder + "/package.json"], build: fill)
-      for warning in try Report(in: output).warnings + [BuildFiles.text(output + ServerlessProgram.assumptionsFile)].compactMap(\.self) {
+      for warning in try Report(in: output).warnings {
         context.noteAtOnce(TerminalText.singleLine("warning: \(BuildFiles.shown(file)): \(warning.prefix(1_000))"))
       }
       return output
@@ -116,8 +113,12 @@ public struct ServerlessProgram {
     chmod(output, 0o700)
     if let request { try BuildFiles.write(request, to: output + "/variable.json") }
     context.progress("Evaluating \(BuildFiles.shown(file)) with Node.js")
-    var report: Report = try runInstalling(into: output)
-    if report.failure != nil, withholdsCredentials { report = try runAssumingVariables(after: report, into: output) ?? report }
+    var report: Report = try run(into: output, modules: [])
+    if report.needsPackages {
+      let modules: [String] = try installPackages()
+      let allowsAbsent: Bool = modules.isEmpty && !context.isProduction && !context.notices.isEmpty
+      report = try run(into: output, modules: modules, members: workspaceMembers, allowsAbsent: allowsAbsent)
+    }
     context.inputs.formUnion(report.files)
     if let failure = report.failure {
       // The fix may be a file that does not exist yet.
@@ -132,38 +133,10 @@ public struct ServerlessProgram {
     try BuildFiles.write(BuildManifest().text, to: output + "/" + BuildManifest.fileName)
     let inputs: [String] = report.files + report.variables.map { BuildContext.variablePrefix + $0 }
     guard !report.absent.isEmpty, let session = context.sessionFolder else { return inputs }
-    context.progress("warning: it was evaluated without the packages \(Shown.text(report.absent.joined(separator: ", ")))")
+    let absent: String = Shown.text(report.absent.joined(separator: ", "))
+    context.progress("warning: \(BuildFiles.shown(file)) was evaluated without the packages \(absent)")
     // This folder ends with the command, so the next one tries the installation again.
     return inputs + [session + "/failures"]
-  }
-
-  private func runInstalling(into output: String) throws -> Report {
-    let report: Report = try run(into: output, modules: [])
-    guard report.needsPackages else { return report }
-    let modules: [String] = try installPackages()
-    let allowsAbsent: Bool = modules.isEmpty && !context.isProduction && !context.notices.isEmpty
-    return try run(into: output, modules: modules, members: workspaceMembers, allowsAbsent: allowsAbsent)
-  }
-
-  /// After each failure, gives a local value to the unset variable that the program read last. Nil if the program still fails.
-  private func runAssumingVariables(after failed: Report, into output: String) throws -> Report? {
-    let local: DeploymentSettings = DeploymentSettings(region: options.region, hasPlaceholders: true)
-    var program: ServerlessProgram = self
-    var report: Report = failed
-    var assumed: [String] = []
-    while report.failure != nil {
-      let values: [(String, String)] = report.unset.filter { !$0.hasPrefix("AWS_") || $0.hasSuffix("REGION") }.compactMap { name in
-        (SampleFiles.value(ofVariable: name[...], besides: file) ?? local.values(for: [name])[name]).map { (name, $0) }
-      }
-      guard !report.needsPackages, assumed.count < ServerlessProgram.attemptsMax, let (name, value) = values.last else { return nil }
-      program.options.values["env:" + name] = value
-      assumed.append("\(name)=\(value)")
-      report = try program.runInstalling(into: output)
-    }
-    let warning: String =
-      "it fails without variables, so it gets \(assumed.joined(separator: ", ")); set others with --value env:NAME=VALUE"
-    try BuildFiles.write(warning, to: output + ServerlessProgram.assumptionsFile)
-    return report
   }
 
   /// The folders of the packages in the nearest workspace, by name.
