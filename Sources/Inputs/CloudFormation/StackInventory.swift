@@ -121,8 +121,9 @@ public struct StackInventory: Sendable {
     for (id, entry) in template.outputs.entries {
       if let condition = entry["Condition"].text, template.condition(condition, at: entry.origin).isFalse { continue }
       let output: Node = template.evaluator.resolve(entry)
-      outputs[id] = output["Value"].text
-      if let name = output["Export"]["Name"].knownText { exports[name] = output["Value"].text }
+      // A Serverless service can add an export to an output that the framework generates.
+      outputs[id] = output["Value"].isNull ? outputs[id] : output["Value"].text
+      if let name = output["Export"]["Name"].knownText { exports[name] = outputs[id] }
     }
   }
 
@@ -186,6 +187,9 @@ public struct StackInventory: Sendable {
     case "AWS::IAM::Role":
       derivedValues[id] = generated
       derivedValues[id + ".Arn"] = roles + (resource["RoleName"].knownText ?? generated)
+    case "AWS::Lambda::Function" where id.hasSuffix("LambdaFunction"):
+      // The Serverless Framework adds this output. At AWS, it names the latest version.
+      outputs[id + "QualifiedArn"] = resource.functionARN
     case "AWS::Serverless::Function": derivedValues[id + "Role.Arn"] = roles + generated + "Role"
     case "AWS::Serverless::LayerVersion", "AWS::Lambda::LayerVersion":
       let location: Node = resource["ContentUri"].or(resource["Content"])

@@ -144,6 +144,10 @@ const unsigned char *const tg_program_python_services = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_services.py"
   , 0};
 
+const unsigned char *const tg_program_lambda_python = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/lambda-python.sh"
+  , 0};
+
 const unsigned char *const tg_program_python_tracing = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_tracing.py"
   , 0};

@@ -39,6 +39,7 @@ extern const unsigned char *_Nonnull const tg_program_python_inputs;
 extern const unsigned char *_Nonnull const tg_program_python_project;
 extern const unsigned char *_Nonnull const tg_program_python_packages;
 extern const unsigned char *_Nonnull const tg_program_python_services;
+extern const unsigned char *_Nonnull const tg_program_lambda_python;
 extern const unsigned char *_Nonnull const tg_program_python_tracing;
 extern const unsigned char *_Nonnull const tg_program_python_evidence;
 extern const unsigned char *_Nonnull const tg_program_redirect_python_hook;

@@ -62,6 +62,7 @@ class AbsentSettings(BuildCase):
         document = {"openapi": "3.0.1", "info": {"title": "shop", "version": "1"}, "paths": {"/a": {"get": operation}}}
         dev = self.serve({"template.yaml": stack, "openapi.yml": document, "src/index.py": HANDLER})
         self.assert_body(dev, "jobs.fifo mails.fifo", "/v/a")
+        self.assertIn("ApiDefinitionLocation has no value, so openapi.yml is", dev.process.output)
         self.assertIn("flow.asl.json does not exist here", dev.process.output)
         self.assertNotIn("the table points", dev.process.output)
 

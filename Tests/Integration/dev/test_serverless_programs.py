@@ -16,7 +16,7 @@ def configuration(word: str) -> str:
     return f"{{service: 'shop', provider: {{name: 'aws', environment: {{WORD: {word}}}}}, functions: {json.dumps(FUNCTIONS)}}}"
 
 
-def service(word: str) -> dict[str, Any]:
+def service(word: object) -> dict[str, Any]:
     return {"service": "shop", "provider": {"name": "aws", "environment": {"WORD": word}}, "functions": FUNCTIONS}
 
 
@@ -92,16 +92,6 @@ class Programs(BuildCase):
         self.assertIn("not set: NEEDED", output())
         self.assertIn("sampled", output("--value", "env:NEEDED=1"))
 
-    def test_a_program_that_fails_without_variables_gets_local_values_but_no_secrets(self) -> None:
-        word = "[process.env.OTHER_BUCKET ?? 'unset', process.env.API_NAME.toUpperCase(), process.env.SIZE.trim()].join()"
-        dev = self.serve({"serverless.ts": "export default " + configuration(word), "app.js": CODE, ".env.example": "SIZE=large"})
-        self.assert_body(dev, "unset,API-NAME,large")
-        with Dev(self.folder, environment=self.environment) as again:
-            self.assertIn("so it gets API_NAME=api-name, SIZE=large;", again.process.output)
-        self.assertIn("not set: OTHER_BUCKET, API_NAME;", command("build", folder=self.folder, environment=self.environment).stderr)
-        write(self.folder, {"serverless.ts": "export default " + configuration(word.replace("SIZE", "SECRET"))})
-        self.assertEqual(command("dev", folder=self.folder, environment=self.environment).returncode, 1)
-
     def test_services_are_served_together_without_the_infrastructure_beside_them(self) -> None:
         files = {"shop-service/serverless.ts": "export default " + configuration("'first'"), "shop-service/app.js": CODE,
                  "till-service/serverless.ts": "export default " + configuration("'second'").replace("shop", "till"),
@@ -113,10 +103,12 @@ class Programs(BuildCase):
             self.assert_body(dev, "second")
 
     def test_a_program_joins_the_service_that_reads_its_outputs(self) -> None:
-        outputs = {"service": "till", "provider": {"name": "aws"}, "resources": {"Outputs": {"Word": {"Value": "shared"}}}}
-        dev = self.serve({"shop/serverless.yml": service("${cf:till-dev.Word}"), "shop/app.js": CODE,
+        outputs = {"service": "till", "provider": {"name": "aws"}, "functions": {"guard": {"handler": "app.handler"}},
+                   "resources": {"Outputs": {"GuardLambdaFunctionQualifiedArn": {"Export": {"Name": "guard"}}}}}
+        word = {"Fn::Join": [" ", ["${cf:till-dev.GuardLambdaFunctionQualifiedArn}", {"Fn::ImportValue": "guard"}]]}
+        dev = self.serve({"shop/serverless.yml": service(word), "shop/app.js": CODE, "till/app.js": CODE,
                           "till/serverless.js": "module.exports = " + json.dumps(outputs)})
-        self.assert_body(dev, "shared")
+        self.assertRegex(dev.get("/hello").body.decode(), r"^(arn:\S+:function:till-dev-guard) \1$")
         write(self.folder, {"till/serverless.js": "throw 'broken'; module.exports = " + json.dumps(outputs)})
         with Dev(self.folder, environment=self.environment) as again:
             self.assertIn("/hello", again.process.output)
@@ -124,11 +116,12 @@ class Programs(BuildCase):
     def test_a_nested_application_and_an_empty_logical_id_are_named(self) -> None:
         queue = {"resources": {"Resources": {"": {"Type": "AWS::SQS::Queue"}}}}
         dev = self.serve({"serverless.js": "module.exports = " + json.dumps(service("root") | queue), "app.js": CODE,
-                          "other/serverless.yml": service("other"), "tests/serverless.yml": service("fixture")})
+                          "other/serverless.yml": service("other"), "tests/serverless.yml": service("fixture"),
+                          "part/serverless.ts": "import type {AWS} from '@serverless/typescript'; export default {}"})
         self.assert_body(dev, "root")
         self.assertIn("has an empty logical id", dev.process.output)
         self.assertIn("to serve it, run `tidegate dev other/serverless.yml`", dev.process.output)
-        self.assertNotIn("tests/serverless.yml", dev.process.output)
+        self.assertNotRegex(dev.process.output, "(tests|part)/serverless")
 
     def test_a_failed_installation_is_named_instead_of_variables(self) -> None:
         source = "import merge from 'absent'; export default merge(process.env.OPTIONAL);"

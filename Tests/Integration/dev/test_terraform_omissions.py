@@ -133,7 +133,8 @@ class TerraformOmissions(TerraformCase):
         self.assert_body(dev, "a22")
 
     def test_the_step_for_the_units_of_terragrunt_works(self) -> None:
-        done = command("dev", folder=self.project(UNITS), environment=self.environment)
+        upload = {"function/code.tf": 'resource "aws_s3_object" "code" {\nsource = data.archive_file.lambda.output_path\n}'}
+        done = command("dev", folder=self.project(UNITS | upload), environment=self.environment)
         self.assertIn("write a main.tf that calls them as modules", done.stderr)
         self.assertNotIn("tidegate dev api/main.tf", done.stderr)
         root = CALL.replace("./app", "./function") + '\nmodule "api" {\nsource = "./api"\narn = module.app.arn\n}'

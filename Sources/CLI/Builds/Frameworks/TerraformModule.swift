@@ -49,7 +49,8 @@ public struct TerraformModule {
       case "source" where item[1].hasPrefix("."):
         let called: String = BuildFiles.absolute(item[1], in: folder)
         if !folders.contains(called), BuildFiles.isFolder(called) { folders.append(called) }
-      case "source" where item[1].contains("lambda") || item[1].contains("api"):
+      // An S3 object has a `source` too, which is often an expression such as `data.archive_file.lambda.output_path`.
+      case "source" where item[1].contains("/") && (item[1].contains("lambda") || item[1].contains("api")):
         hasFunctionsOrAPIs = true
         callsRemoteModule = true
       case _: break

@@ -1,4 +1,5 @@
 // `lambda-python`, with which a command of `--setup` runs a script as a function would. Other programs keep their own packages.
+import CPrograms
 import CloudFormation
 import Foundation
 import Functions
@@ -52,8 +53,7 @@ struct SetupPython: Codable {
     return """
       export LAMBDA_TASK_ROOT=\(ExternalCommand.quoted(function.code))
       export PYTHONPATH="$PYTHONPATH":\(ExternalCommand.quoted(folders.joined(separator: ":")))
-      script="$LAMBDA_TASK_ROOT/$1"
-      if [ ! -e "$1" ] && [ -f "$script" ]; then shift; set -- "$script" "$@"; fi
+      \(String(cString: tg_program_lambda_python))
       exec \(ExternalCommand.quoted(try builder.installer().python.executable)) -B -s
       """
   }

@@ -85,7 +85,9 @@ struct ProjectSearch {
     // This check is much cheaper than reading the templates.
     let found: [String] = ProjectSearch.folders(below: ".").paths.dropFirst().flatMap { folder in names.map { folder + $0 } }
       .filter { BuildFiles.exists($0) && !files.contains($0) && !Candidate.isStray($0) }
-    return found.isEmpty ? [] : alternatives(to: files).filter(found.contains)
+    // A program without a provider is a part that another one imports.
+    let whole: [String] = found.filter { !TemplateFile.isProgram($0) || BuildFiles.text($0)?.contains("provider:") == true }
+    return whole.isEmpty ? [] : alternatives(to: files).filter(whole.contains)
   }
 
   private func hasOnlyInfrastructure(_ file: String) -> Bool {
@@ -232,7 +234,8 @@ struct ProjectSearch {
       let needed: [String] = groups.filter { $0 != others[0] }.map { $0[0] }.filter { ServerlessProgram.isUsed($0, by: others[0][0]) }
       let served: [String] = others[0] + (together == nil ? [] : needed)
       for group in groups where !served.contains(group[0]) {
-        NodeCommands.complain("warning: another application is skipped; `\(command) \(ExternalCommand([group[0]]))` serves it")
+        let step: String = "`\(command) \(ExternalCommand([group[0]]))` serves it" + (together == nil ? "" : ", and --all serves each")
+        NodeCommands.complain("warning: another application is skipped; \(step)")
       }
       return served
     }

@@ -108,7 +108,11 @@ struct ProjectStack {
     settings.values.merge(found) { $1 }
     try expand()
     let warnings: [String] = found.sorted(by: <).map {
-      "\(Shown.text($0.key)) is taken from \(Shown.text(BuildFiles.shown($0.value))); choose another file with --value"
+      let file: String = Shown.text(BuildFiles.shown($0.value))
+      guard let name = MissingValue.names(in: $0.key).first, $0.key.hasSuffix("/" + MissingValue.marker(name)) else {
+        return "\(Shown.text($0.key)) is taken from \(file); choose another file with --value"
+      }
+      return "\(Shown.text(name)) has no value, so \(file) is the API's definition; choose another file with --parameter"
     }
     return try warnings + findRemoteDocuments()
   }
