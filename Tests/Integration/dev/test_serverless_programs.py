@@ -95,12 +95,14 @@ class Programs(BuildCase):
     def test_services_are_served_together_without_the_infrastructure_beside_them(self) -> None:
         files = {"shop-service/serverless.ts": "export default " + configuration("'first'"), "shop-service/app.js": CODE,
                  "till-service/serverless.ts": "export default " + configuration("'second'").replace("shop", "till"),
-                 "till-service/app.js": CODE, "cdk.json": {"app": "node network.js"}, "network.js": "require('aws-cdk-lib/aws-ec2')"}
+                 "till-service/app.js": CODE, "cdk.json": {"app": "node network.js"}, "network.js": "class Net extends Stack {}"}
         with Dev(self.project(files), environment=self.environment, port=free_port(2)) as dev:
             self.assertIn("a CDK application without functions is skipped", dev.process.output)
             self.assert_body(dev, "first")
             dev.port += 1
             self.assert_body(dev, "second")
+        write(self.folder, {"network.js": "require('@shop/stacks'); class Net extends Stack {}"})
+        self.assertIn("node network.js", command("dev", folder=self.folder, environment=self.environment).stderr)
 
     def test_a_program_joins_the_service_that_reads_its_outputs(self) -> None:
         outputs = {"service": "till", "provider": {"name": "aws"}, "functions": {"guard": {"handler": "app.handler"}},

@@ -110,7 +110,9 @@ public struct FrameworkProject: Codable, Sendable {
     let source: SourceText = SourceText(below: folder, endings: [".ts", ".js"])
     let signs: String =
       #"(?i)(aws-cdk|constructs)[\w/-]*(lambda|apigateway|sam\b|include)|aws_(lambda|apigateway)|new [\w.]*(Function|Api)\("#
-    return source.isComplete && !source.contains(signs)
+    // Stacks and constructs from another package or folder may have functions.
+    let outsideCode: String = #"(from |require\()['"](\.\./\.\./|@(?!aws-cdk/)|(?!aws-cdk|constructs)[\w-]*(cdk|construct))"#
+    return source.isComplete && source.contains(#"extends [\w.]*Stack\b"#) && !source.contains(signs) && !source.contains(outsideCode)
   }
 
   /// Whether this is a CDK application that deploys a Chalice application.
