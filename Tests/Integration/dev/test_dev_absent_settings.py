@@ -56,12 +56,12 @@ class AbsentSettings(BuildCase):
             Flow={"Type": "AWS::Serverless::StateMachine", "Properties": {"DefinitionUri": "flow.asl.json"}},
             Api={"Type": "AWS::Serverless::Api", "Properties": {"StageName": "v", "DefinitionBody": include}},
             Hello=python(Events={}, Environment={"Variables": variables}))
-        stack["Parameters"] = {name: {"Type": "String"} for name in ("Jobs", "ApiDefinitionLocation")}
+        stack["Parameters"] = {"Jobs": {"Type": "String", "MinLength": 10}, "ApiDefinitionLocation": {"Type": "String"}}
         uri = {"Fn::Sub": "arn:aws:apigateway:${AWS::Region}:lambda:path/2015-03-31/functions/${Hello.Arn}/invocations"}
         operation = {"x-amazon-apigateway-integration": {"type": "aws_proxy", "httpMethod": "POST", "uri": uri}}
         document = {"openapi": "3.0.1", "info": {"title": "shop", "version": "1"}, "paths": {"/a": {"get": operation}}}
         dev = self.serve({"template.yaml": stack, "openapi.yml": document, "src/index.py": HANDLER})
-        self.assert_body(dev, "jobs.fifo mails.fifo", "/v/a")
+        self.assert_body(dev, "jobs000000.fifo mails.fifo", "/v/a")
         self.assertIn("ApiDefinitionLocation has no value, so openapi.yml is", dev.process.output)
         self.assertIn("flow.asl.json does not exist here", dev.process.output)
         self.assertNotIn("the table points", dev.process.output)

@@ -53,10 +53,11 @@ public final class BuildContext {
   func tolerating<Value>(_ step: () throws -> Value) throws -> Value? {
     do { return try step() } catch {
       if isProduction { throw error }
-      // An installation that is repeated without development packages often fails in the same way.
+      // An installation that is repeated without development packages finds the registry unreachable again.
       let warning: String = "warning: \(error)"
-      let start: Substring? = warning.range(of: #"npm error code \w+"#, options: .regularExpression).map { warning[..<$0.upperBound] }
-      if !notices.contains(where: { $0.hasPrefix(start ?? warning[...]) }) { note(warning) }
+      let start: String? = warning.range(of: "npm error code ENOTCACHED").map { String(warning[..<$0.upperBound]) }
+      let isRepeated: Bool = start.map { start in notices.contains { $0.hasPrefix(start) } } ?? false
+      if !isRepeated { note(warning) }
       return nil
     }
   }

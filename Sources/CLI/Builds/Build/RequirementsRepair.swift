@@ -47,7 +47,8 @@ struct RequirementsRepair {
         let isPinned: Bool = written.lines.allSatisfy { $0.hasPrefix("-") || $0.contains("==") }
         let open: String = isPinned ? "the versions of indirect dependencies" : "versions"
         let first: String = context.once(["open versions", date.day]) { file }
-        let subject: String = file == first ? "\(file) leaves \(open) open, so it gets" : "further lists leave versions open, so they get"
+        let subject: String =
+          file == first ? "\(file) leaves \(open) open, so it gets" : "other lists also leave versions open, so they get"
         context.note("warning: \(subject) the releases of \(date.day); pin them before you deploy")
       }
       return folder

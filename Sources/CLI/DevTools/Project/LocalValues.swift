@@ -71,9 +71,10 @@ struct LocalValues {
     }
     if let least = declaration["MinValue"] { return least.stringValue ?? least.text() }
     if declaration["Type"] == "Number" { return "1" }
-    let text: String = LocalValues.text(for: name) + LocalValues.nameSuffix(for: name, in: inventory.resources)
+    let text: String = LocalValues.text(for: name)
     let length: Int = declaration["MinLength"].flatMap { Int($0.stringValue ?? $0.text()) } ?? 0
-    return text + String(repeating: "0", count: min(max(length, text.count), text.count + 4_096) - text.count)
+    let padding: String = String(repeating: "0", count: min(max(length, text.count), text.count + 4_096) - text.count)
+    return text + padding + LocalValues.nameSuffix(for: name, in: inventory.resources)
   }
 
   func inventedParameters(among values: [String: String]) -> Set<String> {

@@ -122,8 +122,8 @@ struct UndeclaredResources {
       outcomes.append(outcome)
     } else if resources.lookUp("dynamodb:" + named.name) == nil {
       warnings.append(
-        "no template creates the table \(named.name), so `dev` does at its first use if the project shows its key; "
-          + "if a call fails for that DynamoDB table, create it with your key in place of `id`: "
+        "no template creates the table \(named.name); the built-in server creates it on first use if the project shows its key; "
+          + "otherwise, if it is in DynamoDB, create it with your key in place of `id`: "
           + "--setup 'aws dynamodb create-table --table-name \(named.name) --billing-mode PAY_PER_REQUEST "
           + "--key-schema AttributeName=id,KeyType=HASH --attribute-definitions AttributeName=id,AttributeType=S'"
           + "; add a sort key to both lists, with KeyType=RANGE")
