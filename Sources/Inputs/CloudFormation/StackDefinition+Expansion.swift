@@ -32,6 +32,10 @@ extension StackDefinition {
       let root: Node =
         expansion.finish(roles.resolvingPolicy(in: draft.document.tree), isStandAlone: draft.isStandAlone)
       mentions.append(root)
+      guard draft.shared == nil else {
+        addedRoutes.append(AddedRoutes(draft, document: root))
+        continue
+      }
       let source: DefinitionDocument = root.origin?.document ?? template
       apis.append(
         API(
@@ -46,7 +50,7 @@ extension StackDefinition {
       variables += (stage.variables?.map(\.value) ?? []) + (stage.canary?.variables.map(\.value) ?? [])
     }
     let targets: TriggerTargets = TriggerTargets(stack: stack)
-    expansion.besideRoutes(if: !apis.isEmpty) {
+    expansion.besideRoutes(if: !apis.isEmpty || !addedRoutes.isEmpty) {
       triggers += StackMappings(targets: targets).read() + stack.notifications
       triggers += StackSchedules(targets: targets).read() + StackAsyncSettings(targets: targets).read()
     }

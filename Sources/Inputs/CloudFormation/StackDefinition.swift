@@ -56,6 +56,7 @@ public struct StackDefinition: Sendable {
   }
 
   public var apis: [API] = []
+  public var addedRoutes: [AddedRoutes] = []
   public var functions: [Function] = []
   /// Unless the template is uploaded, each is also one of `apis`.
   public var functionURLs: [StackFunctionURL] = []

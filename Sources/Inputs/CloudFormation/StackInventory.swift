@@ -60,6 +60,8 @@ public struct StackInventory: Sendable {
   public private(set) var outputs: [String: String] = [:]
   /// The security schemes of the authorizers that lack no value, by physical id.
   public private(set) var authorizers: [String: JSONValue] = [:]
+  /// The `AWS::ApiGateway::Resource`s, by physical id.
+  public private(set) var pathParts: [String: (parent: String, part: String)] = [:]
   /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
   public private(set) var derivedValues: [String: String] = [:]
   /// Usual values for the missing names that set one of the `limits`.
@@ -94,11 +96,10 @@ public struct StackInventory: Sendable {
     withholdsTriggers = stack.expansion.withholdsTriggers
     for resource in stack.allResources where !resource.existence.isFalse {
       let properties: Node = StackInventory.properties(of: resource)
-      let authorizerNeeds: [String] = resource.type.hasSuffix("::Authorizer") ? RouteAuthorization.scheme(of: resource).unresolved : []
       resources.append(
         Entry(
           logicalID: resource.id, type: resource.type, properties: properties.json,
-          doubts: resource.existence.doubts + properties.allDoubts + authorizerNeeds,
+          doubts: resource.existence.doubts + properties.allDoubts + StackInventory.needs(ofPart: resource),
           functionName: resource.isFunction ? resource.functionName : nil, runtime: resource["Runtime"].text))
       derive(from: resource)
     }
@@ -124,6 +125,16 @@ public struct StackInventory: Sendable {
       // A Serverless service can add an export to an output that the framework generates.
       outputs[id] = output["Value"].isNull ? outputs[id] : output["Value"].text
       if let name = output["Export"]["Name"].knownText { exports[name] = outputs[id] }
+    }
+  }
+
+  /// What a part of an API lacks, and what matters only if that API is shared between stacks.
+  private static func needs(ofPart resource: Resource) -> [String] {
+    switch resource.type {
+    case "AWS::ApiGateway::Authorizer", "AWS::ApiGatewayV2::Authorizer": RouteAuthorization.scheme(of: resource).unresolved
+    case "AWS::ApiGateway::Resource": resource["ParentId"].unresolved
+    case "AWS::ApiGateway::Method": resource["ResourceId"].unresolved
+    case _: []
     }
   }
 
@@ -202,6 +213,8 @@ public struct StackInventory: Sendable {
     case "AWS::ApiGateway::Authorizer", "AWS::ApiGatewayV2::Authorizer":
       let scheme: Node = RouteAuthorization.scheme(of: resource)
       if (scheme.unresolved + resource.doubts).isEmpty { authorizers[resource.physicalID] = scheme.json }
+    case "AWS::ApiGateway::Resource":
+      pathParts[resource.physicalID] = resource["PathPart"].knownText.map { (resource["ParentId"].text ?? "", $0) }
     case "AWS::Logs::LogGroup":
       let name: String = resource["LogGroupName"].knownText ?? generated
       derivedValues[id] = name

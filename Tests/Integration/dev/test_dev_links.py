@@ -7,7 +7,7 @@ from support.registries import PYTHON, BuildCase, wheel
 from support.serverless import Dev, Project, command, template
 from test_dev_assembly import answering, api, arn, plain
 from test_dev_resources import resource
-from test_dev_shared_apis import services
+from test_dev_shared_apis import rest_api, service
 
 AUTHORIZER: str = """
 def handler(event, context):
@@ -104,7 +104,7 @@ class Links(BuildCase):
         self.assert_body(dev, "a")
 
     def test_a_route_is_protected_by_the_authorizer_of_another_stack(self) -> None:
-        files = json.loads(json.dumps(services()))
+        files = rest_api() | service("shop")
         base = files["base/serverless.yml"]["resources"]
         uri = {"Fn::Sub": "arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/${Check.Arn}/invocations"}
         outputs = {"Uri": {"Value": uri, "Export": {"Name": "uri"}}}

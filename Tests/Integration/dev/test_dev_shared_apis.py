@@ -1,36 +1,81 @@
 """Under `tidegate dev`, other services add routes to an API, and functions read its definition."""
+import json
 import unittest
 
 from support.harness import free_port
-from support.serverless import Dev, Project, returning
+from support.serverless import Dev, Project, get, returning, write
 from test_dev_resources import Case, project, resource
 
+PROVIDER = {"name": "aws", "runtime": "nodejs20.x", "timeout": 29}
+API = {"Fn::ImportValue": "api"}
+GUARD = """exports.guard = async (event) => ({principalId: "ada", policyDocument: {Statement: [
+    {Effect: event.authorizationToken === "%s" ? "Allow" : "Deny", Action: "execute-api:Invoke", Resource: "*"}]}});"""
 
-def services(**properties: object) -> dict[str, object]:
-    exports = {"restApiId": {"Ref": "Api"}, "restApiRootResourceId": {"Fn::GetAtt": ["Api", "RootResourceId"]}}
-    provider = {"name": "aws", "runtime": "nodejs20.x", "timeout": 29}
-    return {
-        "base/serverless.yml": {"service": "base", "provider": provider, "custom": {"path": "hello"}, "resources": {
-            "Resources": {"Api": resource("ApiGateway::RestApi", Name="base", **properties)},
-            "Outputs": {name: {"Value": value, "Export": {"Name": name}} for name, value in exports.items()}}},
-        "shop/serverless.yml": {
-            "service": "shop", "provider": {**provider, "apiGateway": {name: {"Fn::ImportValue": name} for name in exports}},
-            "functions": {"hello": {"handler": "index.handler", "events": [{"http": "GET ${file(../base/serverless.yml):custom.path}"}]}}},
-        "shop/index.js": returning("hi")}
+
+def base(resources: dict, **exports: object) -> dict[str, object]:
+    outputs = {name: {"Value": value, "Export": {"Name": name}} for name, value in {"api": {"Ref": "Api"}, **exports}.items()}
+    return {"base/serverless.yml": {"service": "base", "provider": PROVIDER, "custom": {"path": "hello"},
+                                    "resources": {"Resources": resources, "Outputs": outputs}}}
+
+
+def rest_api(**properties: object) -> dict[str, object]:
+    root = {"Fn::GetAtt": ["Api", "RootResourceId"]}
+    version = resource("ApiGateway::Resource", RestApiId={"Ref": "Api"}, ParentId=root, PathPart="v1")
+    return base({"Api": resource("ApiGateway::RestApi", Name="base", **properties), "V1": version}, root=root, v1={"Ref": "V1"})
+
+
+def service(name: str, *events: dict, root: str = "root", **more: object) -> dict[str, object]:
+    gateway = {"restApiId": API, "restApiRootResourceId": {"Fn::ImportValue": root}}
+    functions = {"hello": {"handler": "index.handler", "events": events}, "guard": {"handler": "index.guard"}, **more}
+    provider = {**PROVIDER, "apiGateway": gateway, "httpApi": {"id": API}}
+    return {f"{name}/serverless.yml": {"service": name, "provider": provider, "functions": functions},
+            f"{name}/index.js": returning(name) + GUARD % name}
+
+
+def checked(field: str) -> dict[str, object]:
+    schemas = {"application/json": {"type": "object", "required": [field]}}
+    return {"http": {"method": "post", "path": "items", "authorizer": "guard", "request": {"schemas": schemas}}}
 
 
 class AddedRoutes(unittest.TestCase):
-    def test_they_are_served_unless_the_whole_api_is_protected(self) -> None:
-        policy = {"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "execute-api:Invoke", "Resource": "*"}]}
-        for files, status in ((services(Policy=""), 200), (services(Policy=policy), 501), (services(DisableExecuteApiEndpoint=True), 501),
-                              (services(EndpointConfiguration={"Types": ["PRIVATE"]}), 501)):
-            with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
-                self.assertEqual(dev.get("/dev/hello").status, status, dev.process.output)
-                self.assertEqual("adds routes to another stack's API" in dev.process.output, status == 200)
+    def test_services_share_one_address_and_keep_their_own_authorizers_and_models(self) -> None:
+        policy = {"Statement": [{"Effect": effect, "Principal": "*", "Action": "execute-api:Invoke", "Resource": "execute-api:/" + path}
+                                for effect, path in (("Allow", "*"), ("Deny", "*/*/closed"))]}
+        lost = {"handler": "index.handler", "runtime": "php8", "events": [{"http": "GET lost"}]}
+        unknown = {"http": {"method": "get", "path": "unknown", "authorizer": {"arn": {"Fn::ImportValue": "absent"}, "name": "other"}}}
+        routes = [{"http": "GET " + path} for path in ("${file(../base/serverless.yml):custom.path}", "closed", "v1/twice")]
+        files = {**service("shop", *routes, checked("shop"), unknown, lost=lost),
+                 **service("mail", checked("mail"), {"http": "GET twice"}, root="v1")}
+        for own in ({}, {"Body": {"swagger": "2.0", "paths": {}}}):
+            with Project({**files, **rest_api(Policy=policy, **own)}) as folder, Dev(folder, port=free_port(3)) as dev:
+                statuses = [dev.get("/dev/" + path).status for path in ("hello", "closed", "v1/twice", "unknown", "lost")]
+                self.assertEqual(statuses, [200, 403, 501, 501, 501], dev.process.output)
+                self.assertRegex(dev.process.output, "501: .* adds GET /v1/twice, which the API has already")
+                self.assertEqual(dev.process.output.count("(REST API, stage "), 1)
+                self.assertEqual(get(dev.port + 2, "/dev/hello", host="localhost").body, b"shop")
+                for path, name, other in (("/dev/items", "shop", "mail"), ("/dev/v1/items", "mail", "shop")):
+                    for token, field, status in ((name, name, 200), (other, name, 403), (name, other, 400)):
+                        fields = [("Authorization", token), ("Content-Type", "application/json")]
+                        self.assertEqual(dev.get(path, fields, "POST", json.dumps({field: 1}).encode()).status, status, dev.process.output)
+                write(folder, {"shop/index.js": returning("edited")})
+                self.assertEqual(dev.get("/dev/hello").body, b"edited")
+
+    def test_an_unresolved_policy_blocks_them(self) -> None:
+        files = {**rest_api(Policy={"Fn::ImportValue": "absent"}), **service("shop", {"http": "GET hello"})}
+        with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
+            self.assertEqual(dev.get("/dev/hello").status, 501, dev.process.output)
+
+    def test_they_get_the_cors_settings_of_an_http_api(self) -> None:
+        api = resource("ApiGatewayV2::Api", ProtocolType="HTTP", CorsConfiguration={"AllowOrigins": ["https://shop.test"]})
+        files = {**base({"Api": api}), **service("shop", {"httpApi": "GET /hello"})}
+        with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
+            self.assertEqual(dev.get("/hello", [("Origin", "https://shop.test")]).body, b"shop", dev.process.output)
+            write(folder, service("shop", {"httpApi": "GET /moved"}))
+            self.assertEqual([dev.get(path).status for path in ("/hello", "/moved")], [404, 200])
 
     def test_a_nested_stack_adds_them(self) -> None:
-        base = {"Resources": {"Api": resource("ApiGateway::RestApi", Name="base")},
-                "Outputs": {"Id": {"Value": {"Ref": "Api"}, "Export": {"Name": "api"}}}}
+        owner = {"Resources": {"Api": resource("ApiGateway::RestApi", Name="base")},
+                 "Outputs": {"Id": {"Value": {"Ref": "Api"}, "Export": {"Name": "api"}}}}
         mock = {"Type": "MOCK", "RequestTemplates": {"application/json": '{"statusCode": 200}'},
                 "IntegrationResponses": [{"StatusCode": "200"}]}
         api = {"RestApiId": {"Ref": "Api"}}
@@ -38,7 +83,7 @@ class AddedRoutes(unittest.TestCase):
         method = resource("ApiGateway::Method", **api, ResourceId={"Ref": "Path"}, HttpMethod="GET", AuthorizationType="NONE",
                           Integration=mock, MethodResponses=[{"StatusCode": "200"}])
         nested = resource("CloudFormation::Stack", TemplateURL="inner.json", Parameters={"Api": {"Fn::ImportValue": "api"}})
-        files = {"base.json": base, "template.json": {"Resources": {"Inner": nested}},
+        files = {"base.json": owner, "template.json": {"Resources": {"Inner": nested}},
                  "inner.json": {"Parameters": {"Api": {"Type": "String"}}, "Resources": {"Path": path, "Get": method}}}
         with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
             self.assertEqual(dev.get("/default/hello").status, 200, dev.process.output)

@@ -28,7 +28,7 @@ struct DevProject {
   /// The ids of the APIs whose methods require a key, but for which the project declares no usage plan. They get the plan `dev`.
   private(set) var apisWithoutPlan: [String] = []
 
-  /// The ids of the APIs, in the order of their ports.
+  /// The ids of the APIs, in the order of their ports. An API that several stacks share has a port for each.
   private(set) var apis: [String] = []
   /// The REST and HTTP APIs, by id.
   private(set) var definitions: [String: APIDefinition] = [:]
@@ -140,7 +140,7 @@ struct DevProject {
       "template": .string(settings.template), "name": .string(settings.name), "parameters": JSONValue(texts: settings.parameters),
       "values": JSONValue(texts: values), "functions": .object(functions), "triggers": .bool(settings.startsTriggers),
     ]
-    return (entry.setting("build", settings.build.map { .string($0) }), stack.definition.apis.map(\.id))
+    return (entry.setting("build", settings.build.map { .string($0) }), stack.listenerAPIs)
   }
 
   /// - Parameter value: such as `Orders` or `Orders.Arn`.

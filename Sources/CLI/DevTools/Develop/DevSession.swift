@@ -122,7 +122,7 @@ final class DevSession: DevelopmentSession {
     guard isStart else { return }
     RunningDev(options).publish()
     output.write("Web page: http://127.0.0.1:\(options.adminPort)/ui?view=requests#token=\(adminToken)")
-    for (index, api) in apis.enumerated() where compiled.listedAPIs.contains(api) {
+    for (index, api) in apis.enumerated() where compiled.listedAPIs.contains(api) && apis.firstIndex(of: api) == index {
       output.write("Portal: http://\(options.localAddress(ofAPI: index))\(DevelopmentMode.portalPath)")
     }
   }
@@ -196,7 +196,8 @@ final class DevSession: DevelopmentSession {
   }
 
   private func routes(_ compiled: CompiledConfiguration) -> [String] {
-    compiled.configuration.listeners.flatMap { listener -> [String] in
+    var listed: Set<String?> = []
+    return compiled.configuration.listeners.filter { listed.insert($0.api).inserted }.flatMap { listener -> [String] in
       guard let api = compiled.deployments.apis.first(where: { $0.stages[0].plan.identity.apiID == listener.api }) else { return [] }
       return api.stages.flatMap { stage -> [String] in
         let name: String = stage.plan.identity.stage

@@ -74,7 +74,8 @@ struct RefusalAdvice: Sendable {
     let known: [String] = names.compactMap { name in
       if let mistake = mistakes[String(name)] { return notices.first { $0.contains(mistake) } ?? mistake }
       return notices.first { notice in
-        [" \(name)=", "'\(name)'=", "the authorizer \(name) ", "the API \(name) is not defined"].contains { notice.contains($0) }
+        [" \(name)=", "'\(name)'=", "the authorizer \(name) ", "the API \(name) is not defined", " adds \(name), "]
+          .contains { notice.contains($0) }
       }
     }
     if !known.isEmpty, known.count == names.count { return Set(known).sorted().joined(separator: "; ") }

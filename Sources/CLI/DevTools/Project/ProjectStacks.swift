@@ -88,7 +88,7 @@ final class ProjectStacks {
     hasAllSources = true
     if undeclared?.outcomes.isEmpty == false { try resolve() }
     try findRemoteCode()
-    if options.isLoopback { try serveSharedAPIs() }
+    if try SharedAPIs.join(&stacks) { try resolve() }
     if stacks.flatMap(\.definition.recipes) != builtRecipes { try build() }
     let offers: [StackOffers] = stacks.map(\.offers)
     for index in stacks.indices { try setEnvironments(of: &stacks[index], offers: offers, overrides: &overrides) }
@@ -126,17 +126,6 @@ final class ProjectStacks {
       }
     }
     return try VariableOverrides(file: options.project.variablesFile)
-  }
-
-  private func serveSharedAPIs() throws(DefinitionFileFault) {
-    let shared: SharedAPIs = SharedAPIs(stacks: stacks)
-    for (index, stack) in stacks.enumerated() {
-      for name in shared.unprotected(in: stack) where stack.settings.values[name] == nil {
-        warnings.append("\(stack.settings.name) adds routes to another stack's API; they get their own port, without that API's settings")
-        stacks[index].settings.values[name] = "ignore"
-        try stacks[index].expand()
-      }
-    }
   }
 
   private func findRemoteDocuments() throws(DefinitionFileFault) {

@@ -33,6 +33,7 @@ final class APICatalog {
     for (_, draft) in drafts.entries { draft.inlinePathItems() }
     for part in stack.allResources where APICatalog.isPart(part) && !part.existence.isFalse { _ = ownerOrOutsideAPI(of: part) }
     attachStages()
+    for (_, draft) in drafts.entries where draft.shared == nil { AddedRoutes.attach(to: draft) }
     blockUnenforcedProtections()
   }
 
@@ -86,6 +87,14 @@ final class APICatalog {
     }
     let name: String = StackDefinition.API.externalName(of: text)
     let api: Resource = Resource(name, type: "", written: Node(.map([]), at: id.origin), properties: .null, in: route.template)
+    if let shared = SharedAPI(text, in: stack.expansion.inputs) {
+      let draft: APIDraft = APIDraft(api, kind: shared.kind)
+      draft.id = text
+      draft.shared = shared
+      if shared.isSwagger { draft.document = APIDocument(body: ["swagger": "2.0"], title: name, at: id.origin) }
+      add(draft)
+      return draft
+    }
     let draft: APIDraft = APIDraft(api, kind: kind)
     if kind == .websocket { WebSocketResources.describe(draft) }
     let reason: String = "\(Shown.text(route.id)) belongs to an API that this stack does not create and whose protections are not known"

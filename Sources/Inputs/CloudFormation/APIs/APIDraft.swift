@@ -22,6 +22,8 @@ final class APIDraft {
   var webSocketRoutes: [StackDefinition.API.WebSocketRoute] = []
   /// Whether the document is a file that API Gateway would import as it is, without CloudFormation evaluating it.
   var isStandAlone: Bool = false
+  /// Set if another template creates the API and serves these routes.
+  var shared: SharedAPI?
 
   /// - Parameters:
   ///   - body: the property with an inline document.

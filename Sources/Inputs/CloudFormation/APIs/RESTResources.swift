@@ -88,6 +88,8 @@ struct RESTResources {
       doubts += resource.doubts + partMistakes(of: resource)
       id = resource["ParentId"]
     }
+    if draft.shared != nil { doubts += id.unresolved }
+    if let parent = draft.shared?.paths[id.text ?? ""] { parts.append(parent) }
     // In an API outside the stack, the first resource that the stack does not have counts as the root.
     if id.text != draft.resource.rootResourceID, !draft.resource.type.isEmpty {
       let message: String = "the resource is neither the API's RootResourceId nor an AWS::ApiGateway::Resource of the stack"

@@ -106,7 +106,7 @@ struct APIDocument {
 
   // MARK: Parts of operations
 
-  private var modelPrefix: String { isSwagger ? "#/definitions/" : "#/components/schemas/" }
+  var modelPrefix: String { isSwagger ? "#/definitions/" : "#/components/schemas/" }
 
   /// Adds a model. Its references to other models are rewritten for this document.
   mutating func addModel(_ name: String, _ schema: Node) { models.set(name, rewritingReferences(in: schema)) }
@@ -190,12 +190,7 @@ struct APIDocument {
   }
 
   /// Adds a built-in scheme, under a name that no different scheme has.
-  mutating func addScheme(_ scheme: Node, preferring name: String) -> String {
-    var free: String = name
-    while let taken = schemes[free], taken.json != scheme.json { free += "_" }
-    schemes.set(free, scheme)
-    return free
-  }
+  mutating func addScheme(_ scheme: Node, preferring name: String) -> String { schemes.add(scheme, preferring: name) }
 
   /// Sets an extension from a property. Null leaves what the body says.
   mutating func set(_ name: String, _ value: Node) { if !value.isNull { root["x-amazon-apigateway-" + name] = value } }

@@ -29,6 +29,8 @@ final class Expansion {
   private(set) var remoteDocuments: Set<String> = []
   var importNames: Set<String> = []
   var programVariables: Set<String> = []
+  /// The unresolved names in the routes that other templates have added.
+  var reportedElsewhere: Set<String> = []
   var withholdsTriggers: Bool = false
   private(set) var missingNames: Set<String> = []
   /// By the name of its marker: a call of an intrinsic function that is left to the companion stack.
@@ -183,6 +185,7 @@ final class Expansion {
   /// Reports the causes of unresolved names that have reached the result.
   func demand(_ names: [String]) {
     for name in names where !isRefused {
+      if causes[name] == nil, reportedElsewhere.contains(name) { continue }
       var report: Report = cause(of: name)
       // A mistake in that section of a `serverless.yml` blocks its own routes, and the functions' routes do not need it.
       let sparesRoutes: Bool = report.kind == .error && (sparesRoutes || report.origin?.section == "stepFunctions")

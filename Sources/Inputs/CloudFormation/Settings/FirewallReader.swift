@@ -67,7 +67,8 @@ final class FirewallReader {
     let (text, doubts): (String?, [String]) = isUploaded ? (arn, []) : bundle(arn, for: association)
     guard let text else { return doubts }
     let entry: StackFirewall.Association = .init(logicalID: association.id, apiID: target.api, stage: target.stage, webACL: text)
-    if drafts.isEmpty, !isUploaded { result.foreignAssociations.append(entry) } else { result.associations.append(entry) }
+    let isForeign: Bool = !isUploaded && drafts.allSatisfy { $0.shared != nil }
+    if isForeign { result.foreignAssociations.append(entry) } else { result.associations.append(entry) }
     return doubts
   }
 

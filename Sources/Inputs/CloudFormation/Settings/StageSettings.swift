@@ -29,7 +29,7 @@ struct StageSettings {
 
   func stages() -> [StageProperties] {
     var stages: [APIDraft.Stage] = draft.stages
-    if stages.isEmpty {
+    if stages.isEmpty, draft.shared == nil {
       let name: String = draft.kind == .http ? "$default" : "default"
       draft.resource.warn("the template gives the API no stage, so it is served with the stage \(name)")
       stages = [APIDraft.Stage(name: name, properties: [:])]

@@ -18,3 +18,13 @@ struct OrderedMap<Value> {
     }
   }
 }
+
+extension OrderedMap<Node> {
+  /// Adds the value under a name that no different value has, and returns that name.
+  mutating func add(_ value: Node, preferring name: String) -> String {
+    var free: String = name
+    while let taken = self[free], taken.json != value.json { free += "_" }
+    set(free, value)
+    return free
+  }
+}

@@ -42,9 +42,10 @@ struct PortalLinker {
   }
 
   private mutating func addToListeners() throws(APIFaults) {
+    var seen: Set<String> = []
     for case (let listener, let site?) in zip(compiled.configuration.listeners, compiled.deployments.served.listeners) {
       let plans: [StagePlan] = stages(StageReference(api: listener.api ?? "", stage: nil))
-      guard let id = plans.first?.identity.apiID else { continue }
+      guard let id = plans.first?.identity.apiID, seen.insert(id).inserted else { continue }
       let mapped: [Mapped] = plans.map { ($0, $0.identity.stage == compiled.node.rootStage ? "" : PortalLinker.path(of: $0)) }
       let content: PortalContent = PortalContent(PortalSettings(domain: id, path: DevelopmentMode.portalPath), places: places)
       try add(content, at: site, listings: listings(ofAll: mapped))

@@ -91,7 +91,7 @@ public struct FiledStacks: Sendable {
   private static func origin(_ stack: Configuration.Stack) -> String { "\(stack.template)#\(stack.name)" }
 
   private static func servesNothing(_ stack: StackDefinition) -> Bool {
-    [stack.apis.count, stack.functions.count, stack.keys.count, stack.plans.count, stack.domains.count].max() == 0
+    [stack.apis.count, stack.addedRoutes.count, stack.functions.count, stack.keys.count, stack.plans.count, stack.domains.count].max() == 0
   }
 
   private mutating func check(_ stack: ExpandedStack, isTolerant: Bool) throws(CompileFault) {
