@@ -103,14 +103,16 @@ def build_wheel(folder, *others):
     def test_npm_does_not_wait_for_an_unreachable_registry(self) -> None:
         self.npm.publish("left", "1.0.0")
         closed = f"http://127.0.0.1:{free_port()}"
-        for registry, status, is_locked in ((closed, 500, True), (closed, 500, False), (self.npm.url, 200, True)):
+        # The lock file's server may be another one, which is down too or which responds.
+        for registry, locked, status in ((closed, closed.replace("127.0.0.1", "localhost"), 500), (closed, "", 500),
+                                         (closed, self.npm.url, 200)):
             self.environment["npm_config_registry"] = registry
-            left = {"version": "1.0.0", "resolved": registry + "/left/-/left-1.0.0.tgz"}
-            lock = {"src/package-lock.json": {"lockfileVersion": 1, "dependencies": {"left": left}}} if is_locked else {}
+            left = {"version": "1.0.0", "resolved": locked + "/left/-/left-1.0.0.tgz"}
+            lock = {"src/package-lock.json": {"lockfileVersion": 1, "dependencies": {"left": left}}} if locked else {}
             dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("left"),
                               "src/package.json": {"dependencies": {"left": "1"}}, **lock})
             self.assertEqual(dev.get("/hello").status, status)
-            for text in (f"npm cannot reach {registry};", "--offline"):
+            for text in (f"npm cannot reach {locked or registry};", "--offline"):
                 self.assertEqual(text in dev.process.output, status == 500, dev.process.output)
 
     def test_a_scope_on_the_unreachable_default_registry_is_not_waited_for(self) -> None:

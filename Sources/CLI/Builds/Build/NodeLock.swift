@@ -70,6 +70,12 @@ struct NodeLock {
 
   func mentions(_ words: String) -> Bool { text.withCString { strstr($0, NodeLock.compact(words)) != nil } }
 
+  /// The servers in npm's own lock file, each as a URL without a path.
+  var servers: Set<String> {
+    let addresses: [Substring] = text.components(separatedBy: #""resolved":""#).dropFirst().map { rest in rest.prefix { $0 != "\"" } }
+    return Set(addresses.filter { $0.contains("://") }.map { $0.components(separatedBy: "/").prefix(3).joined(separator: "/") })
+  }
+
   /// False for a URL, a path, a tag and an alias.
   static func isRange(_ version: JSONValue) -> Bool { version.stringValue?.first.map { $0.isNumber || "^~<>=*".contains($0) } ?? false }
 

@@ -5,6 +5,7 @@ import Functions
 struct NpmOptions {
   private static let quiet: [String] = ["--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error"]
   private static let quickRetries: [String] = ["--fetch-retry-mintimeout=100", "--fetch-retry-maxtimeout=1000"]
+  private static let probesMax: Int = 4
   private static let scopedRegistry: String = #"@[\w.-]+:registry"#
 
   /// The project's files with registry settings.
@@ -23,8 +24,18 @@ struct NpmOptions {
     guard let registry = context.once(["npm ping"] + settings, { unreachableRegistry(from: folder) }) else { return usual }
     // The option would also keep npm from the servers that it can reach.
     let otherRegistry: String = NpmOptions.scopedRegistry + "(?! ?= ?\(NSRegularExpression.escapedPattern(for: registry))/?(\\s|$))"
-    let usesOtherServers: Bool = isConfigured(otherRegistry) || !fromURLs.isEmpty || lock?.mentions(registry) == false
-    return usesOtherServers ? usual : usual + ["--offline"]
+    let usesOtherServers: Bool = isConfigured(otherRegistry) || !fromURLs.isEmpty
+    return usesOtherServers || mayReach(lock?.servers ?? [], besides: registry, from: folder) ? usual : usual + ["--offline"]
+  }
+
+  /// Whether one of a lock file's servers may respond. npm replaces its public registry there with the configured one.
+  private func mayReach(_ servers: Set<String>, besides registry: String, from folder: String) -> Bool {
+    let others: [String] = servers.filter { $0.hasPrefix("http") && !(registry + "/").hasPrefix($0 + "/") && !$0.contains(".npmjs.") }
+      .sorted()
+    guard others.count <= NpmOptions.probesMax, !isConfigured("replace[-_]registry") else { return true }
+    return others.contains { server in
+      context.once(["npm ping", server]) { unreachableRegistry(from: folder, server: server) } == nil
+    }
   }
 
   /// Whether the project, the user's file or the environment has a setting with this pattern.
@@ -36,8 +47,9 @@ struct NpmOptions {
     }
   }
 
-  private func unreachableRegistry(from folder: String) -> String? {
-    var ping: ExternalCommand = ExternalCommand(["npm", "ping"] + NpmOptions.quiet + NpmOptions.quickRetries, in: folder)
+  private func unreachableRegistry(from folder: String, server: String? = nil) -> String? {
+    let options: [String] = NpmOptions.quiet + NpmOptions.quickRetries + (server.map { ["--registry=" + $0] } ?? [])
+    var ping: ExternalCommand = ExternalCommand(["npm", "ping"] + options, in: folder)
     ping.timeoutSeconds = 30
     var registry: String?
     _ = try? ping.run { line in
@@ -45,7 +57,8 @@ struct NpmOptions {
       registry = String(line[start.upperBound..<end.lowerBound])
     }
     guard let registry else { return nil }
-    context.progress("warning: npm cannot reach \(registry); check the network or npm's `registry` setting, and start again")
+    let source: String = server == nil ? "npm's `registry` setting" : "the addresses in the lock file"
+    context.progress("warning: npm cannot reach \(registry); check the network or \(source), and start again")
     return registry
   }
 }
