@@ -39,6 +39,7 @@ class Routes(Case):
         for path, seen in {"/shop/me": "/shop/me", "/dev/me": "/me"}.items():
             event = json.loads(dev.get(path, identity).body)
             self.assertEqual((event["path"], event["requestContext"]["authorizer"]["claims"]["email"]), (seen, "test-user@example.com"))
+            self.assertLessEqual({"auth_time", "event_id", "jti", "origin_jti"}, set(event["requestContext"]["authorizer"]["claims"]))
             self.assertRegex(event["_X_AMZN_TRACE_ID"], r"^Root=[\w-]{35};Parent=\w{16};Sampled=0$")
         self.assertEqual([dev.get("/shop/read", fields).status for fields in (access, identity, [])], [200, 401, 401])
         for body, status in {b'{"password": "hunter2", "title": 1}': 400, b"{}": 400, b'{"title": 1}': 404}.items():

@@ -1,4 +1,5 @@
 """Under `tidegate dev`, services behave as at AWS where MiniStack alone would not."""
+import base64
 import json
 
 from support.harness import wait_until
@@ -108,6 +109,7 @@ class LocalServices(Case):
         for _ in range(2):
             session = self.probe(f"{users}.initiate_auth(ClientId=env['Client'], AuthFlow='USER_PASSWORD_AUTH', AuthParameters={login})")
             token = session["AuthenticationResult"]["AccessToken"]
+            self.assertIn("event_id", json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "==")))
             self.probe(f"{users}.global_sign_out(AccessToken={token!r})")
             self.assertIn("has been revoked", self.probe(f"{users}.get_user(AccessToken={token!r})", 500))
         self.probe(f"{users}.admin_create_user(UserPoolId=env['Pool'], Username='bob')")
@@ -124,7 +126,7 @@ class LocalServices(Case):
         self.assertEqual(self.probe("table().get_item(Key={'id': 'short'})['Item']['map']"), {"a": "b", "c": True})
         self.assertEqual(self.probe("json.load(aws('s3').get_object(Bucket='files', Key='order')['Body'])"), {"a": 1})
         self.probe("aws('stepfunctions').start_execution(stateMachineArn=env['Lacking'])")
-        for text in ("no local layer has its wrapper", "read $.words[1:] as null", "lacks this task"):
+        for text in ("no local layer has its wrapper", "read $.words[1:] as null", "lacks this task", "a state machine called arn:"):
             self.dev.wait_for(text)
 
     def check_local_index(self):

@@ -73,6 +73,12 @@ def refuse_revoked_token(original: Function, handler: Function, action: str, req
     return original(handler, action, request)
 
 
+@replaces(cognito, "_apply_pretoken_trigger")
+def add_event_id(original: Function, claims: Document, **others: object) -> Any:
+    """The ID token and the access token of one sign-in share it."""
+    return original(claims={"event_id": claims.get("origin_jti") or claims["jti"], **claims}, **others)
+
+
 @replaces(cognito, "_resolve_user")
 def find_user_in_any_case(original: Function, pool: Document, name: str | None) -> Any:
     found = original(pool, name)

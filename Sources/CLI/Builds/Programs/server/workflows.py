@@ -84,7 +84,13 @@ def run_task(original: Function, resource: str, arguments: Any) -> Any:
     if ":dynamodb:" in resource:
         maps = arguments.keys() & {"Item", "Key", "ExpressionAttributeValues"}
         arguments = arguments | {name: attribute_value({"M": arguments[name]})["M"] for name in maps}
-    return original(resource, arguments)
+    try:
+        return original(resource, arguments)
+    except stepfunctions._ExecutionError as error:
+        # The state may catch the error, so that the execution succeeds.
+        if "MiniStack" in str(error.cause):
+            warn(f"a state machine called {resource}; {FAILURE_STEPS['MiniStack']}")
+        raise
 
 
 @replaces(stepfunctions, "_call_lambda")
