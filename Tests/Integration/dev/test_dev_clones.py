@@ -111,6 +111,18 @@ class Packaging(BuildCase):
             self.assertIn("a download failed, so src/requirements.txt may have other versions", dev.process.output)
 
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
+    def test_a_list_that_is_added_to_old_code_gets_the_releases_of_that_code(self) -> None:
+        self.use_uv()
+        self.publish("top", ("1.0", 2020, ""), ("2.0", 2022, ""))
+        folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": versions("top")})
+        self.commit(GIT_COMMITTER_DATE="2021-01-01T12:00:00Z")
+        write(folder, {"src/requirements.txt": "top"})
+        with Dev(folder, environment=self.environment) as dev:
+            self.assert_body(dev, "1.0")
+            write(folder, {"src/requirements.txt": "top>=2"})
+            self.assert_body(dev, "2.0")
+
+    @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_an_old_project_gets_the_releases_of_its_date_first(self) -> None:
         self.use_uv()
         self.publish("top", ("1.0", 2020, "removed = 1"), ("2.0", 2022, ""))

@@ -52,11 +52,12 @@ class Parts(BuildCase):
         for name in ("top", "unused", "unlisted", "uuid"):
             wheel(self.wheels, name, "1.0")
         dev = self.serve({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": "import top, uuid\n" + versions("top"),
-                          "src/script.py": "import unlisted", "src/requirements.txt": "# tools\r\n\r\nlinter=8.3",
+                          "src/script.py": "import unlisted", "src/requirements.txt": "# tools\r\n\r\nlinter=8.3\r\nlisted (1.0)",
                           "layer/requirements.txt": "top\nunused\nuuid"})
         self.assert_body(dev, "1.0")
         self.assertEqual(list(self.cache.glob("tidegate/python/*/u*-1.0.dist-info")), [])
         dev.wait_for("src/requirements.txt:3: `linter=8.3` is not a requirement")
+        dev.wait_for("src/requirements.txt:4: `listed (1.0)` is not a requirement")
         done = command("build", folder=self.folder, environment=self.environment)
         self.assertEqual(done.returncode, 1)
         self.assertIn("src/requirements.txt:3", done.stderr)

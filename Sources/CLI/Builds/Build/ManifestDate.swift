@@ -47,7 +47,8 @@ struct ManifestDate {
       max(String(Date(timeIntervalSince1970: seconds + 86_400).description.prefix(10)), earliestDay)
     }
     let files: [String] = [file, "Pipfile.lock", "poetry.lock", "uv.lock"]
-    guard let listed = lastCommit(to: files) else { return [nil] }
+    // A manifest that was never committed is probably one that the user has added for the old code beside it.
+    guard let listed = lastCommit(to: files) ?? lastCommit(to: files + ["*.py"]) else { return [nil] }
     let runtime: String = "python3.\(max(7, (Int(day(after: listed).prefix(4)) ?? 0) - 2013))"
     let older: ManifestDate = ManifestDate(day: day(after: listed), runtime: runtime, predatesRuntime: listed < python37Seconds)
     // A later commit to a template often names a runtime that the old releases do not support.

@@ -7,7 +7,7 @@ struct PythonRequirements {
   private static let filesMax: Int = 64
   private static let mistakesMax: Int = 20
   /// A name that no version, marker or option follows, a conflict marker, or a code fence. The installer checks the rest of PEP 508.
-  private static let mistake: String = #"^[\w.-]+(\[[^\]]*\])?( ?=[^=]| \w|[:,])[^/]*$|^[<=>`]"#
+  private static let mistake: String = #"^[\w.-]+(\[[^\]]*\])?( ?=[^=]| \(?\w|[:,])[^/]*$|^[<=>`]"#
   private static let sourceOptions: Set<String> = ["index-url", "extra-index-url", "find-links", "no-index"]
   private static let projectFiles: [String] = ["pyproject.toml", "Pipfile.lock", "Pipfile"]
   /// `pip freeze` lists them on Windows and Ubuntu, and they cannot be installed on Linux.
