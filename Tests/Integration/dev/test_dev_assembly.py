@@ -54,6 +54,14 @@ class Templates(BuildCase):
             with urllib.request.urlopen(url, b"{}", timeout=60) as response:
                 self.assertIn(b"orders", response.read())
 
+    def test_a_variable_joins_the_template_of_one_more_table(self) -> None:
+        def tables(*names: str) -> dict[str, object]:
+            return {name.title(): {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": name}} for name in names}
+        hello = python(Environment={"Variables": {"AUDIT_TABLE": "audit", "OLD_TABLE": "old"}})
+        dev = self.serve({"template.yaml": template(Hello=hello, **tables("orders")), "src/index.py": answering("a"),
+                          "audit.yaml": template(**tables("audit")), "earlier.yaml": template(**tables("orders", "old"))})
+        self.assertEqual([f"table {name} " in dev.process.output for name in ("Orders", "Audit", "Old")], [True, True, False])
+
     def test_a_nested_template_its_uploaded_code_and_a_placeholder_come_from_the_project(self) -> None:
         nested = {"TemplateURL": {"Fn::Sub": "https://${Uploads}.s3.amazonaws.com/child.yaml"},
                   "Parameters": {"Uploads": {"Ref": "Uploads"}}}

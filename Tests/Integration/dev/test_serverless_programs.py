@@ -228,13 +228,11 @@ class Obstacles(BuildCase):
 
 
 class Services(BuildCase):
-    def test_a_workspace_serves_its_programs_and_names_the_one_that_fails(self) -> None:
-        for marker in ({"nx.json": {}}, {"package.json": {"workspaces": ["apps/*"]}}):
-            self.project(marker | {"apps/a/serverless.ts": "export default " + configuration("unfinished"), "apps/b/app.js": CODE,
-                                   "apps/b/serverless.ts": "export default " + configuration("'second'")})
-            with Dev(self.folder, environment=self.environment) as dev:
-                self.assert_body(dev, "second")
-                self.assertRegex(dev.process.output, "not served until you start again: .*apps/a/serverless.ts.*unfinished")
+    def test_of_several_programs_the_one_that_fails_is_named(self) -> None:
+        dev = self.serve({"apps/a/serverless.ts": "export default " + configuration("unfinished"), "apps/b/app.js": CODE,
+                          "apps/b/serverless.ts": "export default " + configuration("'second'")})
+        self.assert_body(dev, "second")
+        self.assertRegex(dev.process.output, "not served until you start again: .*apps/a/serverless.ts.*unfinished")
 
     def test_a_program_does_not_stop_the_only_other_application(self) -> None:
         self.project({"a/serverless.ts": "export default " + configuration("'first'"), "b/app.js": CODE,
@@ -250,16 +248,13 @@ class Services(BuildCase):
         self.assert_body(dev, "second")
         self.assertIn("bucket Pages", dev.process.output)
 
-    def test_programs_are_served_together_once_chosen_and_without_compiled_copies(self) -> None:
+    def test_programs_are_served_together_without_compiled_copies(self) -> None:
         self.project({"a/serverless.ts": "export default " + configuration("'first'"), "a/app.js": CODE,
                       "a/tsconfig.json": {"compilerOptions": {"outDir": "./out/"}},
                       "a/out/serverless.js": "module.exports = " + configuration("'stale'"),
                       "b/serverless.js": "module.exports = " + configuration("'second'").replace("shop", "till"), "b/app.js": CODE})
-        done = command("dev", folder=self.folder, environment=self.environment)
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("add --all", done.stderr)
-        self.assertNotRegex(done.stderr, "Evaluating|a/out")
-        with Dev(self.folder, "--all", environment=self.environment, port=free_port(2)) as dev:
+        with Dev(self.folder, environment=self.environment, port=free_port(2)) as dev:
+            self.assertNotIn("a/out", dev.process.output)
             self.assert_body(dev, "first")
             dev.port += 1
             self.assert_body(dev, "second")
@@ -298,11 +293,12 @@ class Services(BuildCase):
         write(self.folder, {"b/serverless.ts": program.replace("GET /", "GTE ")})
         self.assertIn("1 error in the project", command("dev", folder=self.folder, environment=self.environment).stderr)
 
-    def test_a_malformed_workspace_is_named_as_the_reason_to_choose_a_service(self) -> None:
-        services = {f"{name}/serverless.ts": "export default " + configuration("'word'") for name in "ab"}
-        done = command("dev", folder=self.project({"package.json": '{"workspaces": ["*"]', **services}), environment=self.environment)
-        self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stderr, r"(?s)package.json:\d+.*name one")
+    def test_only_dev_leaves_out_a_variable_whose_reference_is_undefined(self) -> None:
+        program = f"const all = {configuration(repr('word'))};\nall.functions.app.environment = {{TOPIC: {{Ref: process.env.TOPIC_ID}}}};"
+        dev = self.serve({"serverless.js": program + "module.exports = all", "app.js": CODE})
+        self.assert_body(dev, "word")
+        self.assertRegex(dev.process.output, "run without TOPIC, because its Ref is undefined; .*: TOPIC_ID")
+        self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
     def test_services_read_the_dotenv_file_beside_the_compose_file_first(self) -> None:
         word = "process.env.CODE + ' ${env:TOP} ${env:BOTH} ${env:OWN} ${env:GIVEN}'"

@@ -51,26 +51,11 @@ public struct ServerlessProgram {
     }
   }
 
-  /// Whether only one of the programs can have functions, their folders are named as services, or `folder` is a workspace of Nx, Lerna
-  /// or a Node.js package manager.
-  public static func areOneApplication(_ files: [String], in folder: String) throws -> Bool {
-    // A program that spells out its service has no other keys, unless it merges in another object.
-    let withFunctions: [String] = files.filter { file in
-      let text: String = BuildFiles.text(file) ?? ""
-      return !text.contains("provider") || ["functions", "...", "merge", "assign"].contains(where: text.contains)
-    }
-    let areServices: Bool = files.allSatisfy { $0.range(of: servicePath, options: .regularExpression) != nil }
-    if withFunctions.count == 1 || areServices { return true }
-    return try BuildFiles.exists(folder + "/nx.json") || NodeWorkspace(root: BuildFiles.absolute(folder)) != nil
-  }
-
   /// Whether another service reads the outputs of this program's stack. Only the program's folder shows its name without running it.
   public static func isUsed(_ program: String, by service: String) -> Bool {
     BuildFiles.text(service)?.contains("${cf:" + BuildFiles.name(BuildFiles.parent(BuildFiles.absolute(program))) + "-") == true
   }
 
-  /// Such as `orders-service/serverless.ts` or `services/orders/serverless.ts`.
-  private static let servicePath: String = #"(?i)(service|services/[^/]+)/[^/]+$"#
   private static let loader: String = String(cString: tg_program_serverless_loader)
   private static let timeoutSeconds: Int = 120
 
@@ -183,6 +168,7 @@ public struct ServerlessProgram {
     var result: [String: String] = withholdsCredentials ? LocalAWS.testKeys : [:]
     result.merge(ServerlessProgram.withoutCredentials(options.composeVariables)) { $1 }
     result.merge(options.environment) { $1 }
+    result["TIDEGATE_DEVELOPMENT"] = context.isProduction ? "" : "1"
     for (name, value) in options.values where name.hasPrefix("env:") { result[String(name.trimmingPrefix("env:"))] = value }
     return result
   }

@@ -333,6 +333,25 @@ function checkService(result) {
   const lost = names.filter((name) => result.functions[name] === undefined);
   const step = 'unless that is intended, check that each import matches its export, default or named';
   if (lost.length) warnings.add(`these functions are undefined: ${lost.join(', ')}; ${step}`);
+  for (const owner of [result.provider, ...Object.values(result.functions ?? {})]) omitUndefinedReferences(owner?.environment);
+}
+
+// JSON omits a variable that is undefined, but would turn `{ Ref: undefined }` into an empty map.
+function omitUndefinedReferences(values) {
+  for (const [name, value] of Object.entries(values ?? {})) {
+    const [key, ...others] = Object.keys(value ?? {});
+    if (others.length || !/^(Ref$|Fn::)/.test(key) || value[key] !== undefined || !environment.TIDEGATE_DEVELOPMENT) continue;
+    values[name] = undefined;
+    const unset = unsetVariables((each) => environment[each] === undefined).slice(0, 20).join(', ');
+    const step = unset ? `pass --value env:NAME=VALUE for the one of these that it reads: ${unset}` : 'give it a value';
+    warnings.add(`functions run without ${name}, because its ${key} is undefined; ${step}`);
+  }
+}
+
+// Only those that the project's own files name.
+function unsetVariables(lacksValue) {
+  const words = new Set(sources.join('\n').split(/\W+/));
+  return [...variables].filter((name) => lacksValue(name) && words.has(name));
 }
 
 async function evaluate() {
@@ -362,10 +381,8 @@ function describe(error) {
 
 // It exits, because the project's modules may have left timers or connections open.
 function finish(failure, needsPackages = false) {
-  const words = new Set(sources.join('\n').split(/\W+/));
   // A copied sample of `.env` often has empty values.
-  const lacksValue = (name) => (failure ? !environment[name] : environment[name] === undefined);
-  const unset = [...variables].filter((name) => lacksValue(name) && words.has(name));
+  const unset = unsetVariables((name) => (failure ? !environment[name] : environment[name] === undefined));
   const report = {
     files: [...files], variables: [...variables], unset, absent: [...absent], warnings: [...warnings], failure, needsPackages,
   };

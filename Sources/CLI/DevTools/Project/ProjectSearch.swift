@@ -108,14 +108,20 @@ struct ProjectSearch {
     return !text.contains("paths") && candidate(file).map { $0.rank == 0 && !$0.hasErrors } == true
   }
 
-  /// The templates with the tables that these ones use by name, if they declare none themselves.
+  /// The templates with the tables that these ones use by name. If they declare tables themselves, only their variables count.
   func tableTemplates(for files: [String]) -> [String] {
-    guard !files.contains(where: { BuildFiles.text($0)?.contains("::DynamoDB::") != false }) else { return [] }
     let stacks: [ProjectStack] = files.compactMap { candidate($0)?.stack }
-    guard !stacks.isEmpty, !stacks.flatMap(\.inventory.resources).contains(where: { $0.type.hasSuffix("Table") }) else { return [] }
-    let functions: Set<String> = Set(stacks.flatMap(\.definition.functions).map(\.definition.name))
-    return dataTemplates(rankMax: 1) { name, type in type.hasSuffix("Table") && stacks.contains { $0.mentions(name) } }
-      .filter { functions.isDisjoint(with: candidate($0)?.functionNames ?? []) }
+    let declared: Set<String> = Set(stacks.flatMap(\.tableNames))
+    let hasTables: Bool = !declared.isEmpty || files.contains { BuildFiles.text($0)?.contains("::DynamoDB::") != false }
+    let absent: Set<String> = Set(stacks.flatMap(\.tablesInVariables)).subtracting(declared)
+    guard !stacks.isEmpty, !hasTables || !absent.isEmpty else { return [] }
+    let functions: Set<String> = Set(stacks.flatMap(\.functionNames))
+    let found: [String] = dataTemplates(rankMax: 1) { name, type in
+      type.hasSuffix("Table") && (hasTables ? absent.contains(name) : stacks.contains { $0.mentions(name) })
+    }
+    // One that repeats a function or a table is a variant.
+    return found.compactMap { candidate($0)?.stack }
+      .filter { functions.isDisjoint(with: $0.functionNames) && declared.isDisjoint(with: $0.tableNames) }.map(\.settings.template)
   }
 
   /// The templates without functions that declare a table, bucket or queue which these projects name.
@@ -223,12 +229,8 @@ struct ProjectSearch {
       if let together { return together }
       throw FunctionError("--all: \(obstacle ?? "only `dev` takes it"); \(listing)")
     }
-    // The services of a workspace are one application. Scripts may rely on the error for YAML files, which 0.3.0 documents.
-    if let together, together.allSatisfy(TemplateFile.isProgram) {
-      do { if try ServerlessProgram.areOneApplication(together, in: folder) { return together } } catch {
-        NodeCommands.complain("warning: the workspace cannot be read, so its services are not served together: \(error)")
-      }
-    }
+    // Scripts may rely on the error for other files, which 0.3.0 documents.
+    if let together, together.allSatisfy(TemplateFile.isProgram) { return together }
     // Release 0.3.0 skips programs, and serves the only other application.
     if isComplete, case let others = groups.filter({ !TemplateFile.isProgram($0[0]) }), others.count == 1 {
       let needed: [String] = groups.filter { $0 != others[0] }.map { $0[0] }.filter { ServerlessProgram.isUsed($0, by: others[0][0]) }

@@ -89,6 +89,16 @@ struct ProjectStack {
     return declares(source) ? nil : source
   }
 
+  var tableNames: [String] {
+    inventory.resources.filter { $0.type.hasSuffix("Table") }.compactMap { DataResource($0, stack: settings.name)?.name }
+  }
+
+  var tablesInVariables: [String] {
+    let variables: [JSONMember] = inventory.resources.filter { $0.functionName != nil }.flatMap(\.properties.members)
+    return variables.compactMap { NamedResource(variable: $0.name, value: $0.value.stringValue ?? "") }.filter { $0.kind == .table }
+      .map(\.name)
+  }
+
   /// Whether a function's variables or its Python code have this string.
   func mentions(_ name: String) -> Bool {
     let pattern: String = "[\"']\(NSRegularExpression.escapedPattern(for: name))[\"']"
