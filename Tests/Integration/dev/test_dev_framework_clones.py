@@ -167,6 +167,8 @@ class Clones(BuildCase):
         self.assertIn("the stage dev has no application for requests", dev.process.output)
         dev.get("/dev/")
         dev.wait_for("the stage has no application; set app_function")
+        folder = self.project({"zappa_settings.json": {"dev": {"app_function": "shop:app", "project_name": "shop"}}})
+        self.assertIn("write MODULE.NAME, such as shop.app", command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_a_zappa_stage_for_python_2_runs_on_the_python_of_the_active_environment(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)

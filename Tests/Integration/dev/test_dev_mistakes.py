@@ -26,6 +26,9 @@ STEPS: dict[str, str] = {
     'body["name"]': "parse it with json.loads(body)",
     "app.first()": "supply a dict for `self.rows = []` (index.py:9)",
     '[row["id"] for row in event]': "`event` is a dict, so the loop gets its keys",
+    '[row["id"] for row in body]': "loop over json.loads(body)",
+    '(each for each in ()).throw(RuntimeError("Model class shop.cart.models.Item doesn\'t declare an explicit app_label"))':
+        'add "shop.cart" to INSTALLED_APPS',
     '__import__("ssl").create_default_context(cafile="absent.pem")': "probably a TLS certificate",
     'globals().update(INSTALLED_APPS=["storages"]) or __import__("storages")': "INSTALLED_APPS lists storages",
     'int(os.getenv("SHOP_PIN", "<your pin>"), 16)': "pass --env SHOP_PIN=",

@@ -78,6 +78,14 @@ except Exception as error:
     sys.exit("%s; correct the settings of the stage %s" % (error, stage))
 if getattr(cli, "use_apigateway", True) and not (cli.app_function or cli.django_settings or cli.stage_config.get("lambda_handler")):
     notices.append("warning: the stage %s has no application for requests; set app_function (MODULE.NAME) or django_settings" % stage)
+if cli.app_function and not re.fullmatch(r"[\w-]+(\.[\w-]+)+", str(cli.app_function)):
+    meant = ".".join(re.findall(r"[\w-]+", re.sub(r"\.py\b", "", str(cli.app_function))))
+    example = meant if "." in meant else meant + ".app"
+    mistake = "the app_function of the stage %s is %r; write MODULE.NAME, such as %s" % (stage, cli.app_function, example)
+    # Without a dot, Zappa cannot write its settings.
+    if "." not in str(cli.app_function):
+        sys.exit(mistake)
+    notices.append("warning: " + mistake)
 
 
 def settings_module() -> str:

@@ -346,8 +346,9 @@ struct LaunchPlanner: Sendable {
 
   private mutating func warnAboutVersion(_ definition: FunctionDefinition, _ language: String, _ interpreter: Interpreter) {
     let runtime: String = definition.runtime ?? ""
-    let actual: String =
-      "\(language) \(interpreter.version) (\(interpreter.executable)); put the matching version on PATH if the difference matters"
+    let isRetired: Bool = ["python2.7", "python3.6"].contains(runtime)
+    let step: String = isRetired ? "versions before 3.7 are not supported" : "put the matching version on PATH if the difference matters"
+    let actual: String = "\(language) \(interpreter.version) (\(interpreter.executable)); \(step)"
     // A node's log names each function. Under `dev`, one line stands for all.
     guard options.showsLambdaPaths else { return warn(definition, "its runtime is \(runtime), but it runs on \(actual)") }
     let message: String = "functions with the runtime \(runtime) run on \(actual)"

@@ -14,6 +14,7 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
+import tidegate_tracing as tracing
 from tidegate_packages import content_step, extra_step, innermost, last_line, mismatch_step
 from tidegate_tracing import bindings, lookup_step, quoted, raise_step, source, statement, statements, suppliers, trace, unbound_step
 
@@ -323,9 +324,8 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
         caller, path, call, argument = passed_from(error, name)
         made = suppliers(path, call, argument.split("[")[0].replace("self.", ""))
         assignment = source(*made[0]) if len(made) == 1 and not inspect.isfunction(value) else ""
-        loop = re.search(rf"for {re.escape(name)} in (\w+)[]:)}}]", code + " " + assignment) if type(value) is str else None
-        if loop and any(type(each.f_locals.get(loop[1])) is dict for each, _ in list(traceback.walk_tb(error.__traceback__))[-2:]):
-            return f"`{loop[1]}` is a dict, so the loop gets its keys; loop over its values, or over the list in one of its fields", "", ""
+        if type(value) is str and tracing.loop_step(error, name, code + " " + assignment):
+            return tracing.loop_step(error, name, code + " " + assignment), "", ""
         lacks_column = isinstance(error, AttributeError) and hasattr(type(value), "__getattr__") and hasattr(type(value), "__len__")
         is_lacking = value is None or isinstance(error, LookupError) or lacks_column
         cause = trace(path, call, argument, [] if lacks_column or value else empty) if is_lacking else ""

@@ -3,6 +3,7 @@ import ast
 import functools
 import linecache
 import re
+import traceback
 from typing import Any
 
 import tidegate_inputs as inputs
@@ -178,6 +179,16 @@ def lookup_step(code: str, values: "dict[str, Any]") -> str:
     part = "the request's query" if is_query or owner.endswith(("request.args", "request.GET")) else ""
     part = part or (inputs.request_part(holder, owner) if type(holder) is dict else "")
     return part and f"because {part} has no '{key}', send that field"
+
+
+def loop_step(error: BaseException, item: str, code: str) -> str:
+    """For a loop whose item is a string where the code expects an object."""
+    name = next(iter(re.findall(rf"for {re.escape(item)} in (\w+)[]:)}}]", code)), "")
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)][-2:]
+    kinds = [type(frame.f_locals.get(name, frame.f_globals.get(name))) for frame in frames]
+    if dict in kinds:
+        return f"`{name}` is a dict, so the loop gets its keys; loop over its values, or over the list in one of its fields"
+    return f"`{name}` is a str, so the loop gets its characters; if it holds JSON, loop over json.loads({name})" if str in kinds else ""
 
 
 def route_step(code: str) -> str:
