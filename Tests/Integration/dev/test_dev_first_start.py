@@ -115,11 +115,13 @@ def build_wheel(folder, *others):
             for text in (f"npm cannot reach {locked or registry};", "--offline"):
                 self.assertEqual(text in dev.process.output, status == 500, dev.process.output)
 
-    def test_a_scope_on_the_unreachable_default_registry_is_not_waited_for(self) -> None:
+    def test_scopes_on_unreachable_registries_are_not_waited_for(self) -> None:
         closed = self.environment["npm_config_registry"] = f"http://127.0.0.1:{free_port()}"
         dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("left"),
-                          "src/package.json": {"dependencies": {"left": "1"}}, "src/.npmrc": f"@shop:registry={closed}/"})
+                          "src/package.json": {"dependencies": {"left": "1"}},
+                          "src/.npmrc": f"@shop:registry={closed}/\n@till:registry = 'http://127.0.0.1:{free_port()}'"})
         self.assertIn("--offline", dev.process.output)
+        self.assertNotRegex(dev.process.output, "cannot install .*A complete log")
 
     def test_a_scope_keeps_its_registry_while_the_default_one_is_unreachable(self) -> None:
         self.npm.publish("@shop/left", "1.0.0")

@@ -16,40 +16,45 @@ struct NpmOptions {
   /// - Parameter versions: by name, the packages that the installation downloads.
   /// - Parameter lock: npm's own lock file, which names the URL of each package.
   func arguments(in folder: String, versions: [String: String], lock: NodeLock? = nil) -> [String] {
-    guard !context.isProduction, !isConfigured("fetch[-_]retr") else { return NpmOptions.quiet }
+    guard !context.isProduction, values(of: "fetch[-_]retr").isEmpty else { return NpmOptions.quiet }
     let usual: [String] = NpmOptions.quiet + NpmOptions.quickRetries
-    let hasScopedRegistry: Bool = isConfigured(NpmOptions.scopedRegistry)
+    let scopedRegistries: [String] = values(of: NpmOptions.scopedRegistry)
+    let hasScopedRegistry: Bool = !scopedRegistries.isEmpty
     let fromURLs: [String: String] = versions.filter { $0.value.contains("/") && !$0.value.hasPrefix("npm:") }
     guard versions.keys.contains(where: { fromURLs[$0] == nil && !(hasScopedRegistry && $0.hasPrefix("@")) }) else { return usual }
     guard let registry = context.once(["npm ping"] + settings, { unreachableRegistry(from: folder) }) else { return usual }
     // The option would also keep npm from the servers that it can reach.
-    let otherRegistry: String = NpmOptions.scopedRegistry + "(?! ?= ?\(NSRegularExpression.escapedPattern(for: registry))/?(\\s|$))"
-    let usesOtherServers: Bool = isConfigured(otherRegistry) || !fromURLs.isEmpty
-    return usesOtherServers || mayReach(lock?.servers ?? [], besides: registry, from: folder) ? usual : usual + ["--offline"]
+    // npm replaces its public registry in a lock file with the configured one.
+    let servers: Set<String> = (lock?.servers ?? []).filter { $0.hasPrefix("http") && !$0.contains(".npmjs.") }.union(scopedRegistries)
+    return !fromURLs.isEmpty || mayReach(servers, besides: registry, from: folder) ? usual : usual + ["--offline"]
   }
 
-  /// Whether one of a lock file's servers may respond. npm replaces its public registry there with the configured one.
   private func mayReach(_ servers: Set<String>, besides registry: String, from folder: String) -> Bool {
-    let others: [String] = servers.filter { $0.hasPrefix("http") && !(registry + "/").hasPrefix($0 + "/") && !$0.contains(".npmjs.") }
-      .sorted()
-    guard others.count <= NpmOptions.probesMax, !isConfigured("replace[-_]registry") else { return true }
+    let others: [String] = servers.filter { !(registry + "/").hasPrefix($0.hasSuffix("/") ? $0 : $0 + "/") }.sorted()
+    guard others.count <= NpmOptions.probesMax, values(of: "replace[-_]registry").isEmpty else { return true }
     return others.contains { server in
       context.once(["npm ping", server]) { unreachableRegistry(from: folder, server: server) } == nil
     }
   }
 
-  /// Whether the project, the user's file or the environment has a setting with this pattern.
-  private func isConfigured(_ pattern: String) -> Bool {
+  /// The settings of the project, the user's file and the environment, as `NAME=VALUE`.
+  private var lines: [String] {
     let environment: [String: String] = ProcessInfo.processInfo.environment
     let files: [String] = settings + [environment["npm_config_userconfig"] ?? (environment["HOME"] ?? "") + "/.npmrc"]
-    return (files.compactMap(BuildFiles.text) + environment.keys).contains {
-      $0.range(of: pattern, options: [.regularExpression, .caseInsensitive]) != nil
-    }
+    let written: [String] = files.compactMap(BuildFiles.text).flatMap { $0.components(separatedBy: .newlines) }
+    return written.filter { !$0.hasPrefix("#") && !$0.hasPrefix(";") } + environment.map { "\($0)=\($1)" }
+  }
+
+  /// The values of the settings whose names have this pattern.
+  private func values(of pattern: String) -> [String] {
+    lines.filter { $0.range(of: "^[^=]*" + pattern, options: [.regularExpression, .caseInsensitive]) != nil }
+      .map { line in line.drop { $0 != "=" }.trimmingCharacters(in: CharacterSet(charactersIn: "= \t\"'")) }
   }
 
   private func unreachableRegistry(from folder: String, server: String? = nil) -> String? {
-    let options: [String] = NpmOptions.quiet + NpmOptions.quickRetries + (server.map { ["--registry=" + $0] } ?? [])
-    var ping: ExternalCommand = ExternalCommand(["npm", "ping"] + options, in: folder)
+    var ping: ExternalCommand = ExternalCommand(["npm", "ping"] + NpmOptions.quiet + NpmOptions.quickRetries, in: folder)
+    // An address can have credentials, and other users can read a command line.
+    if let server { for name in ["npm_config_registry", "NPM_CONFIG_REGISTRY"] { ping.environment[name] = server } }
     ping.timeoutSeconds = 30
     var registry: String?
     _ = try? ping.run { line in
@@ -57,7 +62,7 @@ struct NpmOptions {
       registry = String(line[start.upperBound..<end.lowerBound])
     }
     guard let registry else { return nil }
-    let source: String = server == nil ? "npm's `registry` setting" : "the addresses in the lock file"
+    let source: String = server == nil ? "npm's `registry` setting" : "that address in the lock file or .npmrc"
     context.progress("warning: npm cannot reach \(registry); check the network or \(source), and start again")
     return registry
   }

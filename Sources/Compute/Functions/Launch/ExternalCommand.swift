@@ -49,7 +49,10 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     guard let status = result.status else { throw FunctionError("it did not finish within \(timeoutSeconds) seconds") }
     if status == 0 { return result.output }
     let lines: [String] = result.output.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
-    let last: String = ExternalCommand.hidingCredentials(in: lines.filter { !$0.isEmpty }.suffix(6).joined(separator: " "))
+    // npm ends with a stack trace and general advice, which would displace the cause.
+    let trailer: String = #"^npm (error|ERR!)($| +at | {3}(code|errno|syscall|address|port|type): | \}| A complete log| .*\bproxy[,'])"#
+    let useful: [String] = lines.suffix(200).filter { !$0.isEmpty && $0.range(of: trailer, options: .regularExpression) == nil }
+    let last: String = ExternalCommand.hidingCredentials(in: useful.suffix(6).joined(separator: " "))
     throw FunctionError("exit code \(status)" + (last.isEmpty ? "" : ": " + TerminalText.singleLine(String(last.suffix(600)))))
   }
 

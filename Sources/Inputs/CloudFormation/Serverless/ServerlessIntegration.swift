@@ -58,9 +58,10 @@ struct ServerlessIntegration {
     }
     if http["async"].flag == true { result["RequestParameters"]["integration.request.header.X-Amz-Invocation-Type"] = "'Event'" }
     guard isMapped else {
-      for unused in [request["template"], http["response"]["headers"], http["response"]["template"], http["response"]["statusCodes"]]
-      where !unused.isNull {
-        service.expansion.warn(at: unused.origin, "a proxy integration maps neither requests nor responses, so this setting is ignored")
+      for key in ["request.template", "response.headers", "response.template", "response.statusCodes"] {
+        let unused: Node = key.parts(separatedBy: ".").reduce(http) { $0[$1] }
+        guard !unused.isNull else { continue }
+        service.expansion.warn(at: unused.origin, "a proxy integration maps neither requests nor responses, so `\(key)` is ignored")
       }
       return result
     }

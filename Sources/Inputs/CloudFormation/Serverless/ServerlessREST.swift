@@ -65,7 +65,8 @@ final class ServerlessREST {
       if seen.insert(event.settings.json.text()).inserted || !event.doubts.isEmpty || !event.settings.unresolved.isEmpty {
         kept.append(event)
       } else {
-        service.expansion.warn(at: event.settings.origin, "a later event has the same route and replaces this one; remove one")
+        let message: String = "a later event has the same route and replaces this one of \(Shown.text(event.function)); remove one"
+        service.expansion.warn(at: event.settings.origin, message)
       }
     }
     return kept.reversed()
