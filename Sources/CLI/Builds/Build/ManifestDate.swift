@@ -65,7 +65,7 @@ struct ManifestDate {
 
   /// The time of the last edit, if a file differs from its commit. A fresh clone can differ in its line endings.
   private static func uncommittedEdit(to files: [String], in folder: String) -> Double? {
-    let arguments: [String] = ["git", "diff-index", "--shortstat", "--ignore-space-at-eol", "HEAD", "--"] + files
+    let arguments: [String] = ["git", "diff-index", "--shortstat", "--diff-filter=a", "--ignore-space-at-eol", "HEAD", "--"] + files
     let summary: String? = try? ExternalCommand(arguments, in: folder).run()
     guard summary?.range(of: #" [1-9]\d* (insertion|deletion)"#, options: .regularExpression) != nil else { return nil }
     return files.compactMap { file -> Double? in
