@@ -60,6 +60,32 @@ class AddedRoutes(unittest.TestCase):
                 write(folder, {"shop/index.js": returning("edited")})
                 self.assertEqual(dev.get("/dev/hello").body, b"edited")
 
+    def test_they_stay_apart_if_a_function_or_a_path_variable_would_be_ambiguous(self) -> None:
+        def named(path: str, name: str) -> dict[str, object]:
+            return {"handler": "index.handler", "name": name, "events": [{"http": "GET " + path}]}
+        for path, name, warning in (("other", "get", "once get has a unique name"), ("{key}", "other", "because base would be invalid")):
+            files = {**rest_api(), **service("mail", get=named("{id}", "get")), **service("shop", get=named(path, name))}
+            with Project(files) as folder, Dev(folder, port=free_port(3)) as dev:
+                self.assertEqual(dev.get("/dev/1").status, 501, dev.process.output)
+                self.assertIn(warning, dev.process.output)
+
+    def test_a_service_adds_variables_and_a_web_acl_to_a_stage_at_the_root(self) -> None:
+        files = {**rest_api(), **service("mail", {"http": "GET mail"}), **service("shop", {"http": "GET shop"})}
+        files["mail/index.js"] = "exports.handler = async (event) => ({statusCode: 200, body: event.stageVariables.word});"
+        added = {"Later": resource("ApiGateway::Deployment", RestApiId=API, StageName="dev", StageDescription={"Variables": {"word": "a"}})}
+        shop = files["shop/serverless.yml"]
+        shop["resources"] = {"Resources": added}
+        shop["provider"]["apiGateway"]["resourcePolicy"] = [{"Effect": "Deny"}]
+        with Project(files) as folder, Dev(folder, "--stage", "dev", port=free_port(3)) as dev:
+            self.assertEqual(dev.get("/mail").body, b"a", dev.process.output)
+            self.assertIn("`resourcePolicy` has no effect with `restApiId`", dev.process.output)
+            visibility = {"SampledRequestsEnabled": False, "CloudWatchMetricsEnabled": False, "MetricName": "all"}
+            stage = {"Fn::Join": ["", ["arn:aws:apigateway:us-east-1::/restapis/", API, "/stages/dev"]]}
+            added["Acl"] = resource("WAFv2::WebACL", Scope="REGIONAL", DefaultAction={"Block": {}}, VisibilityConfig=visibility)
+            added["Link"] = resource("WAFv2::WebACLAssociation", WebACLArn={"Fn::GetAtt": ["Acl", "Arn"]}, ResourceArn=stage)
+            write(folder, files)
+            self.assertEqual(dev.get("/mail").status, 403, dev.process.output)
+
     def test_an_unresolved_policy_blocks_them(self) -> None:
         files = {**rest_api(Policy={"Fn::ImportValue": "absent"}), **service("shop", {"http": "GET hello"})}
         with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:

@@ -52,6 +52,13 @@ struct ProjectStack {
     expanded = try ExpandedStack(settings, region: options.region, account: ExecuteAPISettings().account, takesInventory: true)
   }
 
+  /// Sets a value of a shared API. A web ACL that `dev` has waived for lack of its stage may be enforceable then.
+  mutating func share(_ name: String, _ value: String) throws(DefinitionFileFault) {
+    settings.values[name] = value
+    for waiver in definition.firewall.waivers { settings.values[waiver] = options.values[waiver] }
+    try expand()
+  }
+
   /// Whether a parameter or a resource has this name, or a nested stack may have it.
   func declares(_ name: String) -> Bool {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }

@@ -88,7 +88,7 @@ final class ProjectStacks {
     hasAllSources = true
     if undeclared?.outcomes.isEmpty == false { try resolve() }
     try findRemoteCode()
-    if try SharedAPIs.join(&stacks) { try resolve() }
+    try joinSharedAPIs()
     if stacks.flatMap(\.definition.recipes) != builtRecipes { try build() }
     let offers: [StackOffers] = stacks.map(\.offers)
     for index in stacks.indices { try setEnvironments(of: &stacks[index], offers: offers, overrides: &overrides) }
@@ -126,6 +126,15 @@ final class ProjectStacks {
       }
     }
     return try VariableOverrides(file: options.project.variablesFile)
+  }
+
+  private func joinSharedAPIs() throws(DefinitionFileFault) {
+    var shared: SharedAPIs = SharedAPIs(stacks)
+    defer { warnings += shared.warnings }
+    guard try shared.describe(to: &stacks) else { return }
+    try resolve()
+    try shared.moveRoutes(in: &stacks)
+    try resolve()
   }
 
   private func findRemoteDocuments() throws(DefinitionFileFault) {

@@ -66,9 +66,7 @@ public struct AddedRoutes: Sendable {
   }
 
   private func add(to draft: APIDraft) {
-    for (name, properties) in stages.members where !draft.stages.contains(where: { $0.name == name }) {
-      draft.stages.append(APIDraft.Stage(name: name, properties: properties))
-    }
+    for (name, properties) in stages.members { draft.deploy(to: name, properties) }
     let responses: String = "x-amazon-apigateway-gateway-responses"
     for (type, response) in document[responses].members { draft.document.root[responses][type] = response }
     let own: APIDocument = draft.document.addComponents(of: APIDocument(body: document, title: "", at: document.origin))
@@ -82,6 +80,23 @@ public struct AddedRoutes: Sendable {
         operation.doubts.append(draft.resource.expansion.cause(route, .unsupported, at: document.origin, message))
       }
       draft.document[path, member] = operation
+    }
+  }
+}
+
+extension APIDraft {
+  /// Creates the stage, or adds to its variables and settings.
+  fileprivate func deploy(to name: String, _ properties: Node) {
+    guard let index = stages.lastIndex(where: { $0.name == name }) else { return stages.append(Stage(name: name, properties: properties)) }
+    for (key, value) in properties.members {
+      var merged: Node = stages[index].properties[key]
+      switch value.content {
+      case .list(let items): merged.content = .list(merged.items + items)
+      case .map(let members): for member in members { merged[member.name] = member.value }
+      case .scalar: merged = value
+      }
+      merged.doubts += stages[index].properties[key].ownDoubts
+      stages[index].properties[key] = merged
     }
   }
 }

@@ -39,7 +39,11 @@ final class ServerlessREST {
     let stage: Node = gateway["stage"].or(Node(service.stage, at: service.provider["stage"].origin))
     let doubts: [String] =
       service.keys.check(gateway, as: ServerlessREST.gatewayKeys) + ServerlessUsagePlans(service: service, api: api, stage: stage).add()
-    if gateway["restApiId"].isNull { addAPI(doubts: doubts) }
+    if gateway["restApiId"].isNull {
+      addAPI(doubts: doubts)
+    } else if case let policy = gateway["resourcePolicy"].or(service.provider["resourcePolicy"]), !policy.isNull {
+      service.expansion.warn(at: policy.origin, "`resourcePolicy` has no effect with `restApiId`; set it where the API is created")
+    }
     for event in withoutRepeats(events) where !service.expansion.isRefused { addMethod(event, doubts: doubts) }
     for (path, cors) in preflights.entries where routes["OPTIONS " + path] == nil {
       var properties: Node = cors.preflightMethod

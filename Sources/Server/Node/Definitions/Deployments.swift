@@ -144,7 +144,8 @@ public struct Deployments: Sendable {
     for (index, listener) in configuration.listeners.enumerated() {
       let api = listener.api.flatMap { find($0, at: "listeners[\(index)].api") }
       redirects[index] = listener.httpsRedirect
-      listeners.append(api.map { site(of: $0, rootStage: node.rootStage, servesBasePaths: node.isTolerant) })
+      let earlier: Int? = configuration.listeners[..<index].firstIndex { $0.api == listener.api }.flatMap { listeners[$0] }
+      listeners.append(api.map { earlier ?? site(of: $0, rootStage: node.rootStage, servesBasePaths: node.isTolerant) })
     }
     if special.contains(where: { !$0.api.closedHosts.isEmpty }) {
       for (index, api) in apis.enumerated() { domains += api.closedHosts.map { DeployedDomain(closing: $0, of: index) } }
