@@ -12,6 +12,8 @@ struct BuildProduct {
   var handler: String?
   /// Folders for the module search path.
   var packages: [String] = []
+  /// Those of `packages` that hold a web adapter and its newest dependencies.
+  var adapter: [String] = []
 }
 
 struct FunctionBuilder {
@@ -69,6 +71,7 @@ struct FunctionBuilder {
       // A later layer overwrites an earlier one, and the function's own packages come before both.
       built.packages = product.packages + built.packages
     }
+    var adapter: [String] = []
     if var code = recipe.code {
       let source: String? =
         try isPython && isUnpackaged(code)
@@ -78,6 +81,7 @@ struct FunctionBuilder {
       let product: BuildProduct = try product(of: code, runsUnbuilt: hasHandler(in: code.path)) {
         if isPython {
           let plain: BuildProduct = try python.function(code, handler: recipe.handler, searchesParents: !hasPackages)
+          adapter = plain.adapter
           return try BundledSource(source: code, builder: python).adding(to: plain, handler: recipe.handler)
         }
         if let toolchain { return try toolchain.function(code) }
@@ -95,7 +99,11 @@ struct FunctionBuilder {
     if isNode, built.handler == nil { built.packages += try node.sdk(besides: built.packages) }
     let external: [String] = recipe.code.map(ExternalFolders(context: context).packages) ?? []
     built.packages += external
-    if isPython, !context.isProduction { built.packages += try packagesListedElsewhere(for: built) }
+    if isPython, !context.isProduction {
+      let listed: [String] = try packagesListedElsewhere(for: built)
+      // An old Flask needs the Werkzeug that was installed with it.
+      if !listed.isEmpty { built.packages = built.packages.filter { !adapter.contains($0) } + listed + adapter }
+    }
     if isPython { built.packages = try RequirementsRepair(context: context).reconcile(built.packages, install: python.install) }
     if isPython { try python.selectInterpreter(hasPackages: built.packages != external) }
     let edited: [String] = built.packages.filter {

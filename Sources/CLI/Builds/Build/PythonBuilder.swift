@@ -86,7 +86,8 @@ struct PythonBuilder {
       source.property("HasWSGIAdapter") == "true"
       && !OtherManifests(builder: self).absentImports(of: source.path, besides: product.packages) { $0 == "serverless_wsgi" }.isEmpty
     if application != nil || importsAdapter {
-      product.packages += try context.tolerating { [try install(["serverless-wsgi>=3,<4"])] } ?? []
+      product.adapter = try context.tolerating { [try install(["serverless-wsgi>=3,<4"])] } ?? []
+      product.packages += product.adapter
     }
     return product
   }
