@@ -54,7 +54,8 @@ public struct TestToken: Sendable {
       members.append(JSONMember("token_use", scopes.isEmpty ? "id" : "access"))
       members.append(JSONMember(scopes.isEmpty ? "cognito:username" : "username", "test-user"))
       members.append(JSONMember("auth_time", JSONValue(seconds)))
-      members += ["event_id", "jti", "origin_jti"].map { JSONMember($0, .string(TestToken.identifier())) }
+      let uuid: String = "00000000-0000-4000-8000-" + String(StableHash.hash("\(now.nanoseconds)") | 1 << 63, radix: 16).suffix(12)
+      members += ["event_id", "jti", "origin_jti"].map { JSONMember($0, .string(uuid)) }
     }
     // Code often identifies its user by these claims of an ID token.
     if scopes.isEmpty { members += [JSONMember("email", "test-user@example.com"), JSONMember("email_verified", .bool(true))] }
@@ -63,9 +64,6 @@ public struct TestToken: Sendable {
     for member in required + claims { members = members.filter { $0.name != member.name } + [member] }
     return .object(members)
   }
-
-  /// It has the form of a UUID.
-  private static func identifier() -> String { "00000000-0000-4000-8000-" + String(UInt64.random(in: 1 << 44..<1 << 48), radix: 16) }
 
   private static func plans(in stages: [StagePlan]) -> [JWTAuthorizerPlan] {
     stages.flatMap(\.operations).flatMap(\.access.authorizers).compactMap { $0 as? JWTAuthorizerPlan }
