@@ -163,9 +163,10 @@ class Clones(BuildCase):
     @full_only
     def test_a_zappa_stage_without_an_application_is_named(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
-        dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "", "project_name": "shop"}}})
-        self.assertIn("the stage dev has no application for requests", dev.process.output)
-        dev.get("/dev/")
+        dev = self.serve({"zappa_settings.json": {"base": {"app_function": "", "project_name": "shop"}, "live": {"extends": "base"}}})
+        self.assertIn("the stage base has no application for requests", dev.process.output)
+        self.assertIn("choose among base, live with", dev.process.output)
+        dev.get("/base/")
         dev.wait_for("the stage has no application; set app_function")
         folder = self.project({"zappa_settings.json": {"dev": {"app_function": "shop:app", "project_name": "shop"}}})
         self.assertIn("write MODULE.NAME, such as shop.app", command("dev", folder=folder, environment=self.environment).stderr)
@@ -256,6 +257,18 @@ class Clones(BuildCase):
             with Dev(folder, *arguments, environment=self.environment) as dev:
                 for path in ("/cart", "/own"):
                     self.assert_body(dev, "shop.test localhost False " + stage, stage + path)
+
+    def test_a_framework_from_the_readme_keeps_its_dependency_beside_serverless_wsgi(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "serverless_wsgi", "3.0", requires="toolkit", code=ADAPTER)
+        wheel(self.wheels, "framework", "1.0", requires="toolkit<2", code="import toolkit")
+        for version in ("1.0", "2.0"):
+            wheel(self.wheels, "toolkit", version)
+        service = {"service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29}, "plugins": ["serverless-wsgi"],
+                   "custom": {"wsgi": {"app": "shop.app"}},
+                   "functions": {"api": {"handler": "wsgi_handler.handler", "events": [{"httpApi": "GET /hello"}]}}}
+        code = "import framework\ndef app(*_): return [framework.toolkit.VERSION.encode()]"
+        self.assert_body(self.serve({"serverless.yml": service, "shop.py": code, "README.md": "```\npip install framework\n```"}), "1.0")
 
     def test_the_saved_template_of_chalice_is_not_a_second_application(self) -> None:
         # The error in its configuration shows that Chalice was chosen.

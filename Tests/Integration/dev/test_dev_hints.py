@@ -200,6 +200,7 @@ class Hints(BuildCase):
 
     def test_a_project_that_cannot_start_gets_a_next_step(self) -> None:
         for name, content, text in [("app.py", "import chalice", "Chalice needs .chalice/config.json"),
+                                    ("infra/app.py", "import aws_cdk", "beside infra/app.py"),
                                     ("requirements.txt", "zappa", "`zappa init`"),
                                     ("template.yaml", template(Hello=python(Timeout=1000)), "to 900; "),
                                     ("template.yaml", "Resources:\n  a: 1\n b: 2", "check this line's indentation")]:

@@ -77,6 +77,7 @@ ORIGINS: dict[str, str] = {
     "backend()": "nothing sets DB_HOST, start a database",
     "connect()": "correct its address at index.py:17",
     "{'policyDocument': {'Statement': [{'Effect': 'Allow', 'Resource': []}]}}": "denied the request",
+    "{'statusCode': 400 + 5, 'body': '\"Method %s not allowed' % 'GET'}": "the view does not accept GET;",
     "{'statusCode': 400 + 15}": "send the Content-Type",
 }
 

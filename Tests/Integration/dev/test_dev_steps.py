@@ -46,6 +46,9 @@ def table(event):
     if "Item" not in orders.get_item(Key=key):
         orders.put_item(Item={**key, "name": "tea"})
     return {"statusCode": 200, "body": orders.get_item(Key=key)["Item"]["name"]}
+def absent(event):
+    import boto3
+    boto3.resource("dynamodb").Table("orders").get_item(Key=dict(id=2))
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event) if "resource" in event else event["tenant"]
 """
@@ -118,6 +121,8 @@ class ObservedSteps(BuildCase):
         for guess in ("`if error.args:`", "other.main or"):
             self.assertNotIn(guess, dev.process.output)
         self.assertEqual(dev.get("/Prod/table", [], "POST", BODY).body, b"tea")
+        dev.get("/Prod/absent", [], "POST", BODY)
+        dev.wait_for("on every path; also, because the table orders has no matching item")
         for event, text in {'{"body": {"tenant": 1}}': "read event['body']['tenant']", "{}": "add tenant to its route's mapping"}.items():
             command("invoke", "Hello", "--payload", event, folder=self.folder, environment=self.environment)
             dev.wait_for(text)

@@ -234,6 +234,11 @@ class Services(BuildCase):
         self.assert_body(dev, "second")
         self.assertRegex(dev.process.output, "not served until you start again: .*apps/a/serverless.ts.*unfinished")
 
+    def test_a_program_that_only_exports_another_file_is_found(self) -> None:
+        dev = self.serve({"a/serverless.ts": "import serverlessConfig from './all';\nmodule.exports = serverlessConfig;", "a/app.js": CODE,
+                          "a/all.ts": "export default " + configuration("'first'")})
+        self.assert_body(dev, "first")
+
     def test_a_program_does_not_stop_the_only_other_application(self) -> None:
         self.project({"a/serverless.ts": "export default " + configuration("'first'"), "b/app.js": CODE,
                       "b/serverless.yml": configuration("'second'")})

@@ -114,7 +114,8 @@ struct Bundler {
           try run(options + Set(absent.map { "--external:" + $0.name }))
           let list: String = Shown.text(Set(own.map(\.package)).subtracting(listed).sorted().joined(separator: ", "))
           if list.isEmpty { return }
-          context.progress("warning: bundled without \(list); add those that you use to package.json, unless a layer has them")
+          let step: String = "add those that you use to package.json, unless a layer has them"
+          context.progress("warning: \(Shown.text(BuildFiles.shown(entry))) is bundled without \(list); \(step)")
         }
       }
       do { try bundle(preferred) } catch {

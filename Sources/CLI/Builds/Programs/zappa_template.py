@@ -64,6 +64,8 @@ if stage not in cli.zappa_settings:
     sys.exit("there is no stage %s; the stages are %s" % (stage, ", ".join(cli.zappa_settings)))
 region = cli.stage_config.get("aws_region") or os.environ["AWS_REGION"]
 notices = []
+if not sys.argv[2] and stage != "dev" and len(complete) > 1:
+    notices.append("warning: the stage %s is served; choose among %s with --value zappa:stage=NAME" % (stage, ", ".join(complete)))
 written = cli.stage_config.get("project_name", "app")
 usable = re.sub(r"[^\w-]+", "-", str(written or "app"), flags=re.ASCII)
 if usable != written or len(usable) > 80:

@@ -20,7 +20,7 @@ struct NamedResource: Hashable {
 
   private init?(_ kind: Kind, _ name: some StringProtocol) {
     let form: String = kind == .bucket ? #"^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]\z"# : #"^[A-Za-z0-9_][A-Za-z0-9_.-]{0,254}\z"#
-    let isSetting: Bool = ["true", "false", "none", "default"].contains(name.lowercased()) || Double(name) != nil
+    let isSetting: Bool = ["true", "false", "none", "default", "undefined"].contains(name.lowercased()) || Double(name) != nil
     guard name.range(of: form, options: .regularExpression) != nil, !isSetting else { return nil }
     self.kind = kind
     self.name = String(name)

@@ -44,11 +44,6 @@ struct ProjectSearch {
       throw FunctionError("\(Shown.text(named)) is a sample of the settings; \(copy)name \(ExternalCommand([marker])) instead")
     }
     var chosen: String? = named ?? ProjectOptions.conventionalFile
-    let foundPackage: Bool = named == nil && chosen?.hasPrefix(".serverless/") == true
-    if foundPackage, let source = ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile) {
-      NodeCommands.complain(
-        "warning: .serverless is used, and lacks any edit since it was packaged; `\(command) \(source)` uses the source")
-    }
     if named == nil, ["openapi.", "swagger."].contains(where: { chosen?.hasPrefix($0) == true }) {
       chosen = TerraformModule.roots(among: [""]).first ?? chosen
     }
@@ -62,6 +57,11 @@ struct ProjectSearch {
     }
     if named == nil, let file = chosen, hasOnlyInfrastructure(file), alternatives(to: [file]).contains(where: TemplateFile.isProgram) {
       chosen = nil
+    }
+    let foundPackage: Bool = named == nil && chosen?.hasPrefix(".serverless/") == true
+    if foundPackage, let source = ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile) {
+      NodeCommands.complain(
+        "warning: .serverless is used, and lacks any edit since it was packaged; `\(command) \(source)` uses the source")
     }
     guard let chosen, !BuildFiles.isFolder(chosen) || named == nil || (try? TemplateFile.all(at: chosen)) != nil else {
       return addingSharedData(to: try choose(in: chosen ?? "."))

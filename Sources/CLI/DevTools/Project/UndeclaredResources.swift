@@ -121,8 +121,9 @@ struct UndeclaredResources {
     if let outcome = apply(named) {
       outcomes.append(outcome)
     } else if resources.lookUp("dynamodb:" + named.name) == nil {
+      let source: String = stacks.allSatisfy(\.tableNames.isEmpty) ? "the project shows its key" : "a README or script defines it"
       warnings.append(
-        "no template creates the table \(named.name); the built-in server creates it on first use if the project shows its key; "
+        "no template creates the table \(named.name); the built-in server creates it on first use if \(source); "
           + "otherwise, if it is in DynamoDB, create it with your key in place of `id`: "
           + "--setup 'aws dynamodb create-table --table-name \(named.name) --billing-mode PAY_PER_REQUEST "
           + "--key-schema AttributeName=id,KeyType=HASH --attribute-definitions AttributeName=id,AttributeType=S'"

@@ -42,14 +42,16 @@ struct UnreadProjectAdvice {
       return "the project has only a sample of its settings; run `\(ExternalCommand(["cp", file, target]))`, and fill in its values"
     }
     let tools: [(sign: String, advice: String)] = [
-      ("chalice", #"Chalice needs .chalice/config.json beside app.py; create it with {"version": "2.0", "app_name": "app"}"#),
+      ("chalice", #"Chalice needs .chalice/config.json; create it with {"version": "2.0", "app_name": "app"}"#),
       ("zappa", "Zappa needs zappa_settings.json; create it with `zappa init`"),
       ("aws_cdk", #"the CDK needs cdk.json; create it with {"app": "python3 app.py"}"#),
       ("mangum", "add a serverless.yml whose function has the Mangum object as its `handler`, and the event `httpApi: '*'`"),
       ("flask", "a Flask application needs a tool that deploys it to Lambda; create its settings with `zappa init`"),
     ]
     let sources: [String] = files.filter { ["app.py", "requirements.txt", "Pipfile"].contains(BuildFiles.name($0)) }
-    let texts: [String] = sources.prefix(ProjectSearch.templatesMax).compactMap { BuildFiles.text($0) }
-    return tools.first { tool in texts.contains { $0.contains(tool.sign) } }?.advice
+    let texts: [String] = sources.prefix(ProjectSearch.templatesMax).map { BuildFiles.text($0) ?? "" }
+    guard let tool = tools.first(where: { tool in texts.contains { $0.contains(tool.sign) } }) else { return nil }
+    let application: String? = zip(sources, texts).first { $0.hasSuffix("/app.py") && $1.contains(tool.sign) }?.0
+    return tool.advice + (application.map { ", beside \(Shown.text(BuildFiles.shown(BuildFiles.absolute($0))))" } ?? "")
   }
 }

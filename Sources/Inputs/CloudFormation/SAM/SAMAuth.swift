@@ -37,7 +37,9 @@ final class SAMAuth {
   /// Makes the operation require an authorizer, IAM, or explicitly none.
   private func require(_ name: Node, scopes: Node, in operation: inout Node) {
     guard let text = name.knownText, ["NONE", "AWS_IAM"].contains(text) || authorizers[text] != nil else {
-      let message: String = "the authorizer \(Shown.text(name.text ?? name.json.text())) is not defined under Auth.Authorizers; add it"
+      let known: String = authorizers.entries.prefix(5).map { ", or name " + Shown.text($0.name) }.joined()
+      let message: String =
+        "the authorizer \(Shown.text(name.text ?? name.json.text())) is not defined under Auth.Authorizers; add it" + known
       // The authorizer may be defined in a part of the API that is absent.
       let unresolved: [String] = name.unresolved + draft.document.root.doubts
       if let text = name.knownText, !unresolved.isEmpty {

@@ -379,7 +379,8 @@ def malformed_result(result: object) -> str:
         return f"{exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps"
     step = 'return {"statusCode": 200, "body": TEXT}'
     if result is None:
-        return f"the handler returned nothing; {step} on every path"
+        absent = [each for each in inputs.responses.copy().values() if inputs.kind_of(each) == "no item"]
+        return f"the handler returned nothing; {step} on every path" + "".join(f"; also, {each}" for each in absent[-1:])
     where = exit_taken(["^return"])[0]
     return f"the handler returned a {type(result).__name__}; {step}" + (where and f"; the last `return` was at {where}")
 
