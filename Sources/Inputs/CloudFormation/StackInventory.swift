@@ -119,12 +119,19 @@ public struct StackInventory: Sendable {
     let included: [Node] = stack.expansion.files.filter { !templateFiles.contains($0) }.compactMap { stack.expansion.read($0, at: nil) }
     let deciding: Set<String> = StackInventory.decidingNames(of: template, included: Set(included.flatMap(StackInventory.decidingWords)))
     plainParameters = Set(parameters.map(\.name)).subtracting(deciding)
-    for (id, entry) in template.outputs.entries {
+    for nested in stack.templates.dropFirst() { readOutputs(of: nested, isNested: true) }
+    readOutputs(of: template, isNested: false)
+  }
+
+  /// Other stacks can read only the exports of a nested stack.
+  private mutating func readOutputs(of template: Template, isNested: Bool) {
+    for (id, entry) in template.outputs.entries where !isNested || !entry["Export"].isNull {
       if let condition = entry["Condition"].text, template.condition(condition, at: entry.origin).isFalse { continue }
       let output: Node = template.evaluator.resolve(entry)
       // A Serverless service can add an export to an output that the framework generates.
-      outputs[id] = output["Value"].isNull ? outputs[id] : output["Value"].text
-      if let name = output["Export"]["Name"].knownText { exports[name] = outputs[id] }
+      let value: String? = output["Value"].isNull ? outputs[id] : output["Value"].text
+      if !isNested { outputs[id] = value }
+      if let name = output["Export"]["Name"].knownText { exports[name] = value }
     }
   }
 

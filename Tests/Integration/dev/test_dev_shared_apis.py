@@ -68,6 +68,8 @@ class AddedRoutes(unittest.TestCase):
             with Project(files) as folder, Dev(folder, port=free_port(3)) as dev:
                 self.assertEqual(dev.get("/dev/1").status, 501, dev.process.output)
                 self.assertIn(warning, dev.process.output)
+                write(folder, service("shop", get=named("other", "other")))
+                self.assertEqual([get(dev.port + step, "/dev/1", host="localhost").body for step in range(3)], [b"mail"] * 3)
 
     def test_a_service_adds_variables_and_a_web_acl_to_a_stage_at_the_root(self) -> None:
         files = {**rest_api(), **service("mail", {"http": "GET mail"}), **service("shop", {"http": "GET shop"})}
@@ -93,13 +95,15 @@ class AddedRoutes(unittest.TestCase):
 
     def test_they_get_the_cors_settings_of_an_http_api(self) -> None:
         api = resource("ApiGatewayV2::Api", ProtocolType="HTTP", CorsConfiguration={"AllowOrigins": ["https://shop.test"]})
-        files = {**base({"Api": api}), **service("shop", {"httpApi": "GET /hello"})}
+        domain = resource("ApiGatewayV2::DomainName", DomainName="api.test", MutualTlsAuthentication={"TruststoreUri": "s3://pki/ca.pem"})
+        files = {**base({"Api": api, "Domain": domain}), **service("shop", {"httpApi": "GET /hello"})}
         with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
             self.assertEqual(dev.get("/hello", [("Origin", "https://shop.test")]).body, b"shop", dev.process.output)
+            self.assertIn("api.test has mutual TLS, but the local ports ask for no certificate", dev.process.output)
             write(folder, service("shop", {"httpApi": "GET /moved"}))
             self.assertEqual([dev.get(path).status for path in ("/hello", "/moved")], [404, 200])
 
-    def test_a_nested_stack_adds_them(self) -> None:
+    def test_a_nested_stack_adds_them_to_another_nested_stack(self) -> None:
         owner = {"Resources": {"Api": resource("ApiGateway::RestApi", Name="base")},
                  "Outputs": {"Id": {"Value": {"Ref": "Api"}, "Export": {"Name": "api"}}}}
         mock = {"Type": "MOCK", "RequestTemplates": {"application/json": '{"statusCode": 200}'},
@@ -109,7 +113,8 @@ class AddedRoutes(unittest.TestCase):
         method = resource("ApiGateway::Method", **api, ResourceId={"Ref": "Path"}, HttpMethod="GET", AuthorizationType="NONE",
                           Integration=mock, MethodResponses=[{"StatusCode": "200"}])
         nested = resource("CloudFormation::Stack", TemplateURL="inner.json", Parameters={"Api": {"Fn::ImportValue": "api"}})
-        files = {"base.json": owner, "template.json": {"Resources": {"Inner": nested}},
+        files = {"base.json": {"Resources": {"Inner": resource("CloudFormation::Stack", TemplateURL="api.json")}},
+                 "api.json": owner, "template.json": {"Resources": {"Inner": nested}},
                  "inner.json": {"Parameters": {"Api": {"Type": "String"}}, "Resources": {"Path": path, "Get": method}}}
         with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
             self.assertEqual(dev.get("/default/hello").status, 200, dev.process.output)

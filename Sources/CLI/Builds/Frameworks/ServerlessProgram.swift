@@ -76,7 +76,7 @@ public struct ServerlessProgram {
     if exportsOnlyTypes { return false }
     if BuildFiles.name(file).hasPrefix("serverless-compose.") || has("@serverless/typescript|serverless/aws") { return true }
     // The configuration itself may be in another file.
-    if has(#"(?i)(module\.exports ?=|export default) ?serverless_?config(uration)?\b"#) { return true }
+    if has(#"(?i)(module\.exports ?=|export default|export ?\{) ?serverless_?config(uration)?\b"#) { return true }
     return ["service", "provider", "functions", "resources"].count { has(#"\b\#($0)["']?\s*[:,}]"#) } >= 2
   }
 

@@ -30,10 +30,12 @@ struct DevProject {
 
   /// The ids of the APIs, in the order of their ports. An API that several stacks share has a port for each.
   private(set) var apis: [String] = []
+  /// The same, with the `separateID` of added routes, so that they keep their port when they join or leave their API.
+  private(set) var portOwners: [String] = []
   /// The REST and HTTP APIs, by id.
   private(set) var definitions: [String: APIDefinition] = [:]
 
-  /// - Parameter earlier: the `apis` of the previous reading. They keep their order, so that adding an API moves none to another port.
+  /// - Parameter earlier: the previous `portOwners`. They keep their order, so that adding an API moves none to another port.
   init(_ given: DevOptions, reader: ProjectStacks, adminToken: String, earlier: [String]) {
     var options: DevOptions = given
     let context: BuildContext = options.frameworkContext
@@ -76,7 +78,9 @@ struct DevProject {
       }
       findAPIsWithoutPlan(in: reader.stacks.map(\.definition))
       let served: [String] = (documents + stacks).flatMap(\.apis)
-      apis = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
+      portOwners = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
+      let added: [AddedRoutes] = reader.stacks.flatMap(\.definition.addedRoutes)
+      apis = portOwners.map { id in added.first { $0.separateID == id }?.api ?? id }
       notices += addressWarnings(reader, options)
       reader.aws?.server.set("variable_digests", variableDigests(reader))
       configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
@@ -124,6 +128,9 @@ struct DevProject {
       } else if let notice = DevProject.notice(finding) {
         notices.append(notice + RefusalAdvice.exampleIssuer(for: finding, in: stack))
       }
+    }
+    for domain in stack.definition.domains where domain.trustStore != nil {
+      notices.append("warning: the domain \(Shown.text(domain.name)) has mutual TLS, but the local ports ask for no certificate")
     }
     if stack.inventory.withholdsTriggers {
       notices.append("warning: no trigger of \(settings.name) is started, because it would consume the events at AWS")

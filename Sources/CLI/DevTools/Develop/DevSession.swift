@@ -51,7 +51,7 @@ final class DevSession: DevelopmentSession {
 
   /// Reads the project, starts to watch its files, and returns the configuration that serves it.
   func configuration() throws(CompileFault) -> [UInt8] {
-    let project = DevProject(options, reader: reader, adminToken: adminToken, earlier: apis)
+    let project = DevProject(options, reader: reader, adminToken: adminToken, earlier: self.project?.portOwners ?? [])
     watcher.watch(project.paths)
     guard project.faults.isEmpty else { throw CompileFault(faults: project.faults) }
     if let wanted = options.debugged { debugger.select(function: try name(ofDebugged: wanted)) }

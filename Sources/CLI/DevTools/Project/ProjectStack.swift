@@ -21,10 +21,10 @@ struct ProjectStack {
   /// False for a template that has only data resources.
   var isServed: Bool { !listenerAPIs.isEmpty || !definition.functions.isEmpty || definition.firewall.concernsOtherStack }
 
-  /// The id of the API on each of the stack's ports. Added routes take a port, so that later APIs have the same ports as in 0.3.0.
+  /// An id for each of the stack's ports. Added routes take a port, so that later APIs have the same ports as in 0.3.0.
   var listenerAPIs: [String] {
     let own: [String] = definition.apis.filter { !$0.isFunctionURL }.map(\.id)
-    return own + definition.addedRoutes.map(\.api) + definition.apis.filter(\.isFunctionURL).map(\.id)
+    return own + definition.addedRoutes.map(\.separateID) + definition.apis.filter(\.isFunctionURL).map(\.id)
   }
 
   /// Applies the options that concern this template, and below them its samconfig.toml.

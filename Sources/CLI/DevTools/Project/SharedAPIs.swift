@@ -57,7 +57,8 @@ struct SharedAPIs {
     var seen: Set<String> = []
     let called: [String] = separate.flatMap { $0.expanded.functions(of: part) }.map(\.definition.name)
     guard let repeated = called.first(where: { !seen.insert($0).inserted }) else { return true }
-    warnings.append("the routes of \(Shown.text(stack.settings.template)) join their API once \(Shown.text(repeated)) has a unique name")
+    let file: String = Shown.text(stack.settings.template)
+    warnings.append("the routes and stage settings of \(file) join their API once \(Shown.text(repeated)) has a unique name")
     return false
   }
 

@@ -29,6 +29,8 @@ public struct SharedAPI {
 /// One template's part of a `SharedAPI`. `tidegate dev` passes it as a value to the template that creates the API.
 public struct AddedRoutes: Sendable {
   public let api: String
+  /// The id of the API that the routes form while they are apart.
+  public private(set) var separateID: String = ""
   private let file: String
   /// Its routes already carry the markers of whatever is unresolved in their own template.
   private let document: Node
@@ -41,6 +43,7 @@ public struct AddedRoutes: Sendable {
 
   init(_ draft: APIDraft, document: Node) {
     api = draft.id
+    separateID = draft.resource.physicalID
     file = draft.resource.template.file
     self.document = document
     stages = Node(members: draft.stages.map { ($0.name, $0.properties) })
