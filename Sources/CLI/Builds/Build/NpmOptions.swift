@@ -23,9 +23,9 @@ struct NpmOptions {
     let fromURLs: [String: String] = versions.filter { $0.value.contains("/") && !$0.value.hasPrefix("npm:") }
     guard versions.keys.contains(where: { fromURLs[$0] == nil && !(hasScopedRegistry && $0.hasPrefix("@")) }) else { return usual }
     guard let registry = context.once(["npm ping"] + settings, { unreachableRegistry(from: folder) }) else { return usual }
-    // The option would also keep npm from the servers that it can reach.
     // npm replaces its public registry in a lock file with the configured one.
     let servers: Set<String> = (lock?.servers ?? []).filter { $0.hasPrefix("http") && !$0.contains(".npmjs.") }.union(scopedRegistries)
+    // The option would also keep npm from the servers that it can reach.
     return !fromURLs.isEmpty || mayReach(servers, besides: registry, from: folder) ? usual : usual + ["--offline"]
   }
 
