@@ -3,7 +3,7 @@ import json
 import unittest
 
 from support.harness import free_port
-from support.serverless import Dev, Project, get, returning, write
+from support.serverless import Dev, Project, command, get, node_settings, returning, write
 from test_dev_resources import Case, project, resource
 
 PROVIDER = {"name": "aws", "runtime": "nodejs20.x", "timeout": 29}
@@ -87,6 +87,14 @@ class AddedRoutes(unittest.TestCase):
             added["Link"] = resource("WAFv2::WebACLAssociation", WebACLArn={"Fn::GetAtt": ["Acl", "Arn"]}, ResourceArn=stage)
             write(folder, files)
             self.assertEqual(dev.get("/mail").status, 403, dev.process.output)
+
+    def test_a_node_refuses_the_value_that_moves_them(self) -> None:
+        values = {"api": "abc", "root": "root", "abc.Shared": '{"kind": "rest"}'}
+        settings = node_settings(stacks=[{"template": "shop/serverless.yml", "values": values}])
+        with Project({**service("shop", {"http": "GET hello"}), "tidegate.yaml": settings}) as folder:
+            done = command("validate", folder=folder)
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        self.assertIn("abc.Shared is reserved", done.stdout + done.stderr)
 
     def test_an_unresolved_policy_blocks_them(self) -> None:
         files = {**rest_api(Policy={"Fn::ImportValue": "absent"}), **service("shop", {"http": "GET hello"})}

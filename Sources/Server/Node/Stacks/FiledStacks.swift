@@ -98,6 +98,10 @@ public struct FiledStacks: Sendable {
     let findings: [TemplateFinding] = stack.definition.findings
     let fatal: [TemplateFinding] = findings.filter { $0.refusesDeployment(isTolerant: isTolerant) }
     if !fatal.isEmpty { throw CompileFault(faults: fatal.map(\.explanation)) }
+    if !isTolerant, let added = stack.definition.addedRoutes.first {
+      let name: String = Shown.text(SharedAPI.valueName(of: added.api))
+      throw CompileFault(faults: ["\(stack.settings.template): the value \(name) is reserved for `tidegate dev`; remove it"])
+    }
     if FiledStacks.servesNothing(stack.definition), !stack.definition.firewall.concernsOtherStack {
       let fault: String =
         "\(stack.settings.template): the template has no API and no function, API key, usage plan or domain; "
