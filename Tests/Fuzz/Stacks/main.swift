@@ -54,7 +54,20 @@ func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
     require(!function.definition.environment.values.contains(where: MissingValue.occurs), "\(function.logicalID) would run with a marker")
   }
   checkCompanionRoles(of: document, inputs)
+  checkSharedAPIs(of: document, apis: first.apis.map(\.id), inputs)
   return 0
+}
+
+/// The member `Shared` describes the other template's API `abc`, and `Routes` is added to each of the template's own APIs.
+func checkSharedAPIs(of document: DefinitionDocument, apis: [String], _ given: TemplateInputs) {
+  guard document.root["Shared"] != nil || document.root["Routes"] != nil else { return }
+  var inputs: TemplateInputs = given
+  inputs.values[SharedAPI.valueName(of: "abc")] = document.root["Shared"]?.text()
+  for api in apis { inputs.values[AddedRoutes.valueName(of: api)] = document.root["Routes"]?.text() }
+  let results: [StackDefinition] = (0..<2).map { _ in StackDefinition(template: document, inputs: inputs) }
+  require(results[0].apis.map(\.document.root) == results[1].apis.map(\.document.root), "a second expansion joins other routes")
+  require(results[0].addedRoutes.map(\.json) == results[1].addedRoutes.map(\.json), "a second expansion adds other routes")
+  require(results[0].addedRoutes.allSatisfy { $0.api == "abc" }, "routes are added to an API that is not shared")
 }
 
 func checkCompanionRoles(of document: DefinitionDocument, _ given: TemplateInputs) {
