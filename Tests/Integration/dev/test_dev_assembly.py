@@ -68,12 +68,14 @@ class Templates(BuildCase):
         child = template(Api=api(a=arn("A"), b=arn("GetOrderFunction"), c=arn("Health")),
                          A=plain({"S3Bucket": {"Ref": "Uploads"}, "S3Key": "shop-list-orders.zip"}),
                          GetOrderFunction=plain({"ZipFile": answering("Placeholder")}), Health=plain({"ZipFile": answering("inline")}))
+        child["Resources"]["Health"]["Properties"]["FunctionName"] = "ping"
         parameters = {"Parameters": {"Uploads": TEXT}}
         dev = self.serve({"main.yaml": template(Child={"Type": "AWS::CloudFormation::Stack", "Properties": nested}) | parameters,
-                          "child.yaml": child | parameters,
+                          "child.yaml": child | parameters, "deploy.sh": "aws lambda update-function-code --function-name ping",
                           **{f"code/{name}.py": answering(name) for name in ("list_orders", "orders", "get-order", "health")}})
         self.assertEqual([dev.get(path).body for path in ("/a", "/b", "/c")], [b"list_orders", b"get-order", b"inline"])
         dev.wait_for("child.yaml is taken from")
+        self.assertIn("Child.Health runs its inline code, which deploy.sh replaces; for that code, pass --code", dev.process.output)
 
 
 class Code(BuildCase):

@@ -206,6 +206,11 @@ class Hints(BuildCase):
                                     ("template.yaml", "Resources:\n  a: 1\n b: 2", "check this line's indentation")]:
             self.assertIn(text, command("dev", folder=self.project({name: content}), environment=self.environment).stderr)
 
+    def test_the_step_for_a_syntax_error_depends_on_its_line(self) -> None:
+        folder = self.project({"src/index.py": "from zappa.async import task", "template.yaml": template(Hello=python(Timeout=60))})
+        done = command("invoke", "Hello", folder=folder, environment=self.environment)
+        self.assertRegex(done.stderr, "hint: index.py:1: .*write zappa.asynchronous")
+
     def test_a_stack_trace_has_only_the_frames_of_the_function(self) -> None:
         folder = self.project({"src/index.py": CODE, "template.yaml": template(Hello=python(Timeout=60, Handler="index.uncaught"))})
         done = command("invoke", "Hello", folder=folder, environment=self.environment)

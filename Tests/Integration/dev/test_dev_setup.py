@@ -90,6 +90,8 @@ class Advice(Case):
         for name in ("sales", "other"):
             self.probe(f"table('{name}').load()", 500)
         dev.wait_for("that key is incomplete: replace KEY")
+        self.probe("table('third').put_item(Item={'day': 1, 'tags': [], 'name': 'a'})", 500)
+        dev.wait_for("attributes include day (N), name (S)")
         [advised] = shlex.split(re.findall("warning: .* table sales,.* --setup (.*)", dev.process.output)[0])
         (self.folder / "README.md").write_text(advised)
         self.probe("[table('sales').put_item(Item={'PK': 'a', 'day': day, 'buyer': 'b'}) for day in (1, 2)]")

@@ -95,3 +95,13 @@ struct ProjectCommands {
     }
   }
 }
+
+extension BuildContext {
+  /// By a function's name: the file that replaces its code with `aws lambda update-function-code`.
+  public var scriptsByUpdatedFunction: [String: String] {
+    once(["updated functions"]) {
+      let commands: [ProjectCommands.Command] = ProjectCommands.of(self).calls(of: "lambda", "update-function-code")
+      return Dictionary(commands.flatMap { each in each.values(of: "--function-name").map { ($0, each.file) } }) { first, _ in first }
+    }
+  }
+}

@@ -140,6 +140,33 @@ struct ProjectStack {
     return try warnings + findRemoteDocuments()
   }
 
+  /// Finds the source of code that is in a bucket or a placeholder.
+  /// - Parameter origin: the project's file that the template was generated from.
+  /// - Returns: a warning for each.
+  mutating func findRemoteCode(origin: String?) throws(DefinitionFileFault) -> [String] {
+    guard !inventory.remoteCode.isEmpty else { return [] }
+    let remoteCode: [String: StackInventory.RemoteCode] = inventory.remoteCode
+    let sources: [String: String] = RemoteCodeSearch(self, origin: origin).sources
+    for (id, folder) in sources { settings.values[id + ".Source"] = folder }
+    try expand()
+    // The builder reports what takes the place of an absent folder.
+    return sources.filter { BuildFiles.exists($0.value) }.sorted(by: <).map { id, folder in
+      let state: String = remoteCode[id]?.isStub == true ? "a placeholder" : "in a bucket"
+      let shown: String = Shown.text(BuildFiles.shown(folder))
+      return "the code of \(Shown.text(id)) is \(state), so it is taken from \(shown); choose another folder with --code"
+    }
+  }
+
+  /// For inline code that the project replaces after the deployment. Only running its script would show with what.
+  func warningsAboutReplacedCode(in context: BuildContext) -> [String] {
+    let inline: Set<String> = Set(definition.recipes.filter { $0.inlineCode != nil }.map(\.logicalID))
+    return inventory.resources.filter { inline.contains($0.logicalID) }.compactMap { entry in
+      guard let name = entry.functionName, let script = context.scriptsByUpdatedFunction[name] else { return nil }
+      let id: String = Shown.text(entry.logicalID)
+      return "\(id) runs its inline code, which \(Shown.text(BuildFiles.shown(script))) replaces; for that code, pass --code \(id)=FOLDER"
+    }
+  }
+
   /// Takes and returns the made-up values that change no API and cause no other problem.
   mutating func adopt(_ values: [String: String]) -> [(key: String, value: String)] {
     let inAPIs: Set<String> = Set(values.isEmpty ? [] : definition.apis.flatMap { MissingValue.names(in: $0.document.root.text()) })

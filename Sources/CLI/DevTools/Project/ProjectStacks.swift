@@ -147,17 +147,9 @@ final class ProjectStacks {
 
   private func findRemoteCode() throws(DefinitionFileFault) {
     let origin: String? = options.frameworks.first { $0.kind == .cdk }?.file
-    for index in stacks.indices where !stacks[index].inventory.remoteCode.isEmpty {
-      for (id, folder) in RemoteCodeSearch(stacks[index], origin: origin).sources.sorted(by: <) {
-        let state: String = stacks[index].inventory.remoteCode[id]?.isStub == true ? "a placeholder" : "in a bucket"
-        stacks[index].settings.values[id + ".Source"] = folder
-        let shown: String = Shown.text(BuildFiles.shown(folder))
-        // Otherwise the builder reports what takes its place.
-        guard BuildFiles.exists(folder) else { continue }
-        warnings.append("the code of \(Shown.text(id)) is \(state), so it is taken from \(shown); choose another folder with --code")
-      }
-      try stacks[index].expand()
-    }
+    for index in stacks.indices { warnings += try stacks[index].findRemoteCode(origin: origin) }
+    let context: BuildContext = options.frameworkContext
+    warnings += stacks.flatMap { $0.warningsAboutReplacedCode(in: context) }
   }
 
   /// Gives a name to each queue, topic, bucket or table that is imported from a stack outside the project.

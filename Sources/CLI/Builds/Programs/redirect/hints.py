@@ -73,9 +73,7 @@ def record_error(is_swallowed: bool = False, error: "BaseException | None" = Non
             text = f"{type(each).__name__}: {' '.join(message.split())}"
             if type(each).__name__ == "HTTPError" and "://" in str(getattr(each, "filename", "")):
                 text += " from " + str(getattr(each, "filename", "")).split("/")[2]
-            where, code = errors.get(text) or own_code.locate(reversed(list(traceback.walk_tb(each.__traceback__))))
-            if isinstance(each, SyntaxError) and own_code.contains(each.filename or ""):
-                where = f"{own_code.shown(each.filename or '')}:{each.lineno}"
+            where, code = errors.get(text) or own_code.locate_error(each)
             if where:
                 store(errors, text, (where, code))
                 store(exceptions, text, each)

@@ -66,6 +66,14 @@ def locate(frames: "Iterable[tuple[FrameType, int]]") -> "tuple[str, str]":
     return "", ""
 
 
+def locate_error(error: BaseException) -> "tuple[str, str]":
+    """A line that does not compile has no frame."""
+    if isinstance(error, SyntaxError) and contains(error.filename or ""):
+        return f"{shown(error.filename or '')}:{error.lineno}", (error.text or "").strip()[:160]
+    import traceback
+    return locate(reversed(list(traceback.walk_tb(error.__traceback__))))
+
+
 def watch_tool() -> None:
     """A framework's tool imports the application, which may then wait forever."""
     def wait(thread: int) -> None:

@@ -259,6 +259,7 @@ def absent_resource(host: str, path: str, target: bytes, request: bytes, respons
         step += "; define each attribute only once" if tables.called_indexes.get(name) else ""
         queried = {use.names[0] for use in tables.key_uses(name) if use.is_ordered and re.fullmatch(r"[\w.#-]+", use.names[0], re.ASCII)}
         step += f"; the code queries a table by {min(queried)}" if len(queried) == 1 else ""
+        step += tables.key_candidates(request)
     near = tables.similar(name) if kind == "table" else ""
     is_misnamed = not is_valid or kind == "topic" and not address.startswith("arn:")
     if near:

@@ -20,6 +20,7 @@ from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
 # Marks a table's record in the server's state, so that it survives a restart.
 INFERRED: str = "_has_inferred_key"
 INDEXES_MAX: int = 20
+CANDIDATES_MAX: int = 12
 ENVIRONMENT_READ: re.Pattern[str] = re.compile(r"(?:os\.)?(?:environ\[|environ\.get\(|getenv\()'(\w+)'(?:, '([^']*)')?[\])]")
 
 
@@ -310,6 +311,15 @@ def remember_index(table: str, request: Request) -> None:
         is_plain = all(re.fullmatch(r"(?!None$)[\w.#-]+", each) for each in [name, *key, *key.values()])
         if is_plain and len(known) < INDEXES_MAX and len(known.get(name, {})) < len(key) <= 2:
             known[name] = key
+
+
+def key_candidates(body: bytes) -> str:
+    """The end of a step, with the attributes of a written item that can be a key, and their types."""
+    with contextlib.suppress(LookupError, TypeError, ValueError, AttributeError):
+        types = {name: min(value) for name, value in json.loads(body)["Item"].items() if re.fullmatch(r"[\w.#-]{1,60}", name)}
+        if candidates := [f"{name} ({kind})" for name, kind in types.items() if kind in ("S", "N", "B")]:
+            return "; the item's attributes include " + ", ".join(candidates[:CANDIDATES_MAX])
+    return ""
 
 
 def omitted_key(body: bytes) -> str:
