@@ -29,6 +29,8 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
   public var callsAWS: Bool = false
   /// Whether the section `local_invoke` of samconfig.toml applies.
   public var isInvocation: Bool = false
+  /// Whether a `serverless.ts` that fails without a file gets the project's sample of that file.
+  public var takesSamples: Bool = false
   /// By the absolute path of a `serverless.ts`: the folder with its result.
   public var evaluations: [String: String] = [:]
 

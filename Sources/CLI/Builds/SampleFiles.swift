@@ -18,12 +18,15 @@ public enum SampleFiles {
   /// The absent settings file for each Chalice or Zappa sample.
   /// - Parameter prefix: a folder with its final slash, or empty.
   public static func absentMarkers(in prefix: String) -> [String] {
-    // Through a link, the private copy of Chalice's settings would be written to the user's folder.
-    let isLinked: Bool = (try? FileManager.default.destinationOfSymbolicLink(atPath: prefix + ".chalice")) != nil
-    let inner: [String] = isLinked ? [] : BuildFiles.names(in: prefix + ".chalice").map { ".chalice/" + $0 }
+    let inner: [String] = hasLinkedChalice(in: prefix) ? [] : BuildFiles.names(in: prefix + ".chalice").map { ".chalice/" + $0 }
     let names: [String] = BuildFiles.names(in: prefix + ".").filter { $0.contains("zappa_settings") } + inner
     return names.map { String(target(of: "/" + $0).dropFirst()) }.filter(FrameworkProject.markers.map(\.name).contains)
       .map { prefix + $0 }.filter { !BuildFiles.exists($0) }
+  }
+
+  /// Through a link, the private copy of Chalice's settings would be written to the user's folder.
+  static func hasLinkedChalice(in prefix: String) -> Bool {
+    (try? FileManager.default.destinationOfSymbolicLink(atPath: prefix + ".chalice")) != nil
   }
 
   /// The settings file of Chalice or Zappa that this file is a sample of.

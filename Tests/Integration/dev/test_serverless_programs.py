@@ -85,12 +85,25 @@ class Programs(BuildCase):
             done = command("invoke", "app", *options, folder=self.folder, environment=self.environment)
             return done.stdout + done.stderr
 
-        self.assertRegex(output(), "api/own.ts with the exports {word}.*`cp api/own.sample.ts api/own.ts`")
+        self.assertRegex(output(), "with samples: no; .*\n.*api/own.ts with the exports {word}.*`cp api/own.sample.ts api/own.ts`")
         shutil.copy(self.folder / "api/own.sample.ts", self.folder / "api/own.ts")
         self.assertIn("`cp api/.env.example api/.env`", output())
         shutil.copy(self.folder / "api/.env.example", self.folder / "api/.env")
         self.assertIn("not set: NEEDED", output())
         self.assertIn("sampled", output("--value", "env:NEEDED=1"))
+
+    def test_samples_stand_for_absent_settings_under_dev_until_those_exist(self) -> None:
+        source = "import 'dotenv/config'; import {word} from './own'; import more from './more.json'; export default "
+        files = {"serverless.ts": source + configuration("word + more.word + process.env.NEEDED.trim()"), "app.js": CODE,
+                 "own.ts.example": "export const word: string = 'a';", "more.sample.json": {"word": "b"}, ".env.example": "NEEDED=c"}
+        dev = self.serve(files)
+        self.assert_body(dev, "abc")
+        self.assertIn("own.ts does not exist, so own.ts.example is used", dev.process.output)
+        self.assert_only_files(files)
+        for arguments in (["build"], ["dev", "--aws"], ["dev", "--listen", "0.0.0.0:0"]):
+            self.assertIn("`cp own.ts.example own.ts`", command(*arguments, folder=self.folder, environment=self.environment).stderr)
+        write(self.folder, {"own.ts": "export const word = 'own';", "more.sample.json": {"word": "edited"}})
+        self.assert_body(dev, "owneditedc")
 
     def test_services_are_served_together_without_the_infrastructure_beside_them(self) -> None:
         files = {"shop-service/serverless.ts": "export default " + configuration("'first'"), "shop-service/app.js": CODE,

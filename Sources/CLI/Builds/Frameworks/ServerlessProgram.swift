@@ -38,16 +38,21 @@ public struct ServerlessProgram {
       return nil
     }
 
-    /// The step for a file that the program looked for, and of which the project has only a sample.
-    var sampleAdvice: String? {
+    /// A file that the failed program looked for, and of which the project has only a sample.
+    var sampledFile: (absent: String, sample: String)? {
+      guard let failure else { return nil }
       for file in files.reversed() {
-        let mayBeCause: Bool = failure?.contains(file) == true || !unset.isEmpty && BuildFiles.name(file).contains(".env")
+        let mayBeCause: Bool = failure.contains(file) || !unset.isEmpty && BuildFiles.name(file).contains(".env")
         guard mayBeCause else { continue }
         guard let sample = SampleFiles.sample(of: file), BuildFiles.parent(sample) == BuildFiles.parent(file) else { continue }
         if BuildFiles.isFolder(sample) { continue }
-        return "to start from the project's sample, run `\(ExternalCommand(["cp", BuildFiles.shown(sample), BuildFiles.shown(file)]))`"
+        return (file, sample)
       }
       return nil
+    }
+
+    var sampleAdvice: String? {
+      sampledFile.map { "to start from the project's sample, run `\(ExternalCommand(["cp", BuildFiles.shown($1), BuildFiles.shown($0)]))`" }
     }
   }
 
@@ -57,13 +62,15 @@ public struct ServerlessProgram {
   }
 
   private static let loader: String = String(cString: tg_program_serverless_loader)
+  private static let variableLoader: String = String(cString: tg_program_serverless_variable)
   private static let timeoutSeconds: Int = 120
+  private static let samplesMax: Int = 4
 
   /// Absolute.
   let file: String
   let options: ProjectOptions
   let context: BuildContext
-  /// The arguments of the loader's `evaluateVariable`, as JSON. Nil for a whole configuration.
+  /// The arguments of `evaluateVariable` in Programs/serverless-variable.cjs, as JSON. Nil for a whole configuration.
   var request: String?
 
   private var folder: String { BuildFiles.parent(file) }
@@ -82,7 +89,9 @@ public struct ServerlessProgram {
 
   /// Runs the program, unless no file or variable that it read the last time has changed.
   func evaluate() throws(FunctionError) -> String {
-    let identity: [String] = [file, ServerlessProgram.loader, JSONValue(texts: variables).text(), request ?? ""] + arguments
+    let identity: [String] =
+      [file, ServerlessProgram.loader, ServerlessProgram.variableLoader, JSONValue(texts: variables).text(), request ?? ""] + arguments
+      + (options.takesSamples ? ["samples"] : [])
     do {
       let output: String = try context.result(
         of: identity, inputs: [file, folder + "/tsconfig.json", folder + "/package.json"], build: fill)
@@ -100,13 +109,9 @@ public struct ServerlessProgram {
     chmod(output, 0o700)
     if let request { try BuildFiles.write(request, to: output + "/variable.json") }
     context.progress("Evaluating \(BuildFiles.shown(file)) with Node.js")
-    var report: Report = try run(into: output, modules: [])
-    if report.needsPackages {
-      let modules: [String] = try installPackages()
-      let allowsAbsent: Bool = modules.isEmpty && !context.isProduction && !context.notices.isEmpty
-      report = try run(into: output, modules: modules, members: workspaceMembers, allowsAbsent: allowsAbsent)
-    }
+    var report: Report = try runWithPackages(into: output, samples: [:])
     context.inputs.formUnion(report.files)
+    if options.takesSamples { report = try runWithSamples(into: output, after: report) ?? report }
     if let failure = report.failure {
       // The fix may be a file that does not exist yet.
       context.inputs.insert(folder)
@@ -126,6 +131,30 @@ public struct ServerlessProgram {
     return inputs + [session + "/failures"]
   }
 
+  /// Nil unless the program succeeds with samples in place of the files that it lacks.
+  private func runWithSamples(into output: String, after failed: Report) throws -> Report? {
+    var report: Report = failed
+    var samples: [String: String] = [:]
+    while let (absent, sample) = report.sampledFile, samples[absent] == nil, samples.count < ServerlessProgram.samplesMax {
+      samples[absent] = sample
+      report = try runWithPackages(into: output, samples: samples)
+      context.inputs.formUnion(report.files)
+    }
+    guard let failure = report.failure else { return report }
+    if !samples.isEmpty { context.progress(TerminalText.singleLine("warning: it also fails with samples: \(failure.prefix(1_000))")) }
+    return nil
+  }
+
+  /// Packages are installed only if the program fails without them.
+  private func runWithPackages(into output: String, samples: [String: String]) throws -> Report {
+    try BuildFiles.write(JSONValue(texts: samples).text(), to: output + "/samples.json")
+    let report: Report = try run(into: output, modules: [])
+    guard report.needsPackages else { return report }
+    let modules: [String] = try installPackages()
+    let allowsAbsent: Bool = modules.isEmpty && !context.isProduction && !context.notices.isEmpty
+    return try run(into: output, modules: modules, members: workspaceMembers, allowsAbsent: allowsAbsent)
+  }
+
   /// The folders of the packages in the nearest workspace, by name.
   private var workspaceMembers: [String: String] {
     for root in BuildFiles.ancestors(of: folder) {
@@ -137,6 +166,7 @@ public struct ServerlessProgram {
   private func run(into output: String, modules: [String], members: [String: String]? = nil, allowsAbsent: Bool = false) throws -> Report {
     let script: String = output + "/serverless-loader.cjs"
     try BuildFiles.write(ServerlessProgram.loader, to: script)
+    try BuildFiles.write(ServerlessProgram.variableLoader, to: output + "/serverless-variable.cjs")
     var command: ExternalCommand = ExternalCommand(
       ["node", "--enable-source-maps", script, file, output, esbuild(in: modules) ?? ""] + arguments, in: folder, adding: variables)
     if !modules.isEmpty { command.environment["NODE_PATH"] = modules.joined(separator: ":") }

@@ -8,6 +8,7 @@ const path = require('path');
 const { pathToFileURL } = require('url');
 const util = require('util');
 const vm = require('vm');
+const { evaluateVariable } = require('./serverless-variable.cjs');
 
 const [entry, output, esbuild] = process.argv.splice(2, 3, 'package');
 const TYPESCRIPT = ['.ts', '.tsx', '.mts', '.cts'];
@@ -20,6 +21,8 @@ const absent = new Set();
 const warnings = new Set();
 // The folders of the workspace's packages, by name. Null before the installation.
 const members = JSON.parse(environment.TIDEGATE_WORKSPACE ?? 'null');
+// By the absolute path of an absent file: the sample that is read in its place.
+const samples = JSON.parse(readFileSync(path.join(output, 'samples.json'), 'utf8'));
 
 const isOwn = (file) => !file.includes('/node_modules/');
 const lackOfPackage = (message) => Object.assign(new Error(message), { needsPackages: true });
@@ -44,8 +47,13 @@ for (const name of ['readFileSync', 'existsSync', 'readdirSync', 'readFile', 're
   const owner = name.endsWith('Sync') ? fs : fs.promises;
   const original = owner[name];
   owner[name] = (file, ...rest) => {
-    if (typeof file === 'string' && isOwn(file)) files.add(path.resolve(file));
-    return original(file, ...rest);
+    if (typeof file !== 'string' || !isOwn(file)) return original(file, ...rest);
+    files.add(path.resolve(file));
+    const sample = samples[path.resolve(file)];
+    if (!sample) return original(file, ...rest);
+    files.add(sample);
+    warnings.add(`${shown(file)} does not exist, so ${shown(sample)} is used; for your own values, copy it to that name`);
+    return original(sample, ...rest);
   };
 }
 
@@ -142,7 +150,8 @@ function resolveWith(aliases) {
     if (!parent?.filename || !isOwn(parent.filename) || Module.isBuiltin(name)) return resolve.call(Module, name, parent, ...rest);
     const isPath = /^[./]/.test(name);
     const targets = isPath ? [path.resolve(path.dirname(parent.filename), name)] : aliasTargets(name, aliases);
-    const found = firstModule(isPath ? [name] : [...targets, name], parent, ...rest) ?? memberModule(name);
+    const sampled = Object.keys(samples).find((file) => targets.some((target) => [file, stem(file)].includes(target)));
+    const found = firstModule(isPath ? [name] : [...targets, name], parent, ...rest) ?? memberModule(name) ?? sampled;
     if (found) return found;
     // Only the installation shows whether a name is an indirect dependency.
     const mayBePackage = !isPath && (!members || isListed(name, parent.filename));
@@ -219,7 +228,7 @@ function ownCodeStep(name, importer, { paths, base, folder, file, gap }) {
 
 // Most configurations import no package but dotenv. Node.js 20.12 has its parser, which saves an installation.
 function loadDotenv({ path: names = '.env', override = false } = {}) {
-  const texts = [names].flat().filter((name) => fs.existsSync(name)).map((name) => readFileSync(name, 'utf8').trimStart());
+  const texts = [names].flat().filter((name) => fs.existsSync(name)).map((name) => fs.readFileSync(name, 'utf8').trimStart());
   const parsed = Object.assign({}, ...(override ? texts : texts.reverse()).map(util.parseEnv));
   for (const [name, value] of Object.entries(parsed)) if (override || process.env[name] === undefined) environment[name] = value;
   return { parsed };
@@ -300,30 +309,6 @@ for (const suffix of ['.js', ...TYPESCRIPT, '.mjs', '.cjs']) {
 
 // ---- The result.
 
-// For a `file` variable of a serverless.yml. Each function on the way to the key is called.
-async function evaluateVariable(folder, address, options, service) {
-  process.chdir(folder);
-  const { stage, region } = service.provider ?? {};
-  const roots = { self: service, opt: options, param: options, env: process.env, sls: { stage }, aws: { region } };
-  const at = (root, keys) => keys.reduce((value, key) => value?.[key], root);
-  const resolveConfigurationProperty = async (keys) => at(service, keys);
-  async function resolveVariable(text) {
-    const choices = text.match(/'[^']*'|"[^"]*"|[^\s,]+/g);
-    const values = choices.map((each) => (/^['"]/.test(each) ? each.slice(1, -1) : at(roots, each.split(/[:.]/))));
-    const found = values.find((each) => each !== undefined);
-    if (found === undefined) throw new Error(`resolveVariable has no value for ${text}`);
-    return found;
-  }
-  // Before version 3, the argument was the framework itself, with `service`, `processedInput` and `variables`.
-  const argument = { options, service, processedInput: { options }, resolveVariable, resolveConfigurationProperty };
-  argument.variables = { options, service, serverless: argument };
-  const call = (value) => (typeof value === 'function' ? value(argument) : value);
-  let value = await call(require(entry));
-  for (const key of address.split(/[:.]/).filter(Boolean)) value = await call(value?.[key]);
-  if (value === undefined) throw new Error(`it does not export ${address.slice(1)}`);
-  fs.writeFileSync(path.join(output, 'service.json'), JSON.stringify(value));
-}
-
 function checkService(result) {
   const keys = ['service', 'provider'];
   if (!keys.some((key) => key in result)) throw new Error('its default export or `module.exports` needs `service` and `provider`');
@@ -354,21 +339,25 @@ function unsetVariables(lacksValue) {
   return [...variables].filter((name) => lacksValue(name) && words.has(name));
 }
 
-async function evaluate() {
-  resolveWith(nearestAliases(path.dirname(entry)));
-  const request = path.join(output, 'variable.json');
-  if (existsSync(request)) return evaluateVariable(...JSON.parse(readFileSync(request, 'utf8')));
+async function evaluateService() {
   const exported = await require(entry);
   const value = await (exported?.default ?? exported);
   const result = typeof value === 'function' ? await value() : value;
   if (!result?.services) checkService(Object(result));
+  return result;
+}
+
+async function evaluate() {
+  resolveWith(nearestAliases(path.dirname(entry)));
+  const request = attempt(() => readFileSync(path.join(output, 'variable.json'), 'utf8'));
+  const result = await (request ? evaluateVariable(entry, ...JSON.parse(request)) : evaluateService());
   fs.writeFileSync(path.join(output, 'service.json'), JSON.stringify(result));
 }
 
 // The message, after the innermost place in the project's own files.
 function describe(error) {
   const places = [...String(error?.stack).matchAll(/^ +at (?:.*? \()?(\/.*:\d+:\d+)\)?$/gm)].map((match) => match[1]);
-  const place = error?.place ?? places.find((each) => isOwn(each) && !each.includes(path.basename(__filename)));
+  const place = error?.place ?? places.find((each) => isOwn(each) && !each.startsWith(__dirname));
   const parts = [(place ? `${shown(place)}: ` : '') + (error?.message ?? error)];
   if (error?.code === 'ENOENT' && error.syscall === 'open') parts.push(fileStep(path.resolve(String(error.path))));
   const isInvalidJSON = error instanceof SyntaxError && /^\/.*\.json: /.test(error.message);

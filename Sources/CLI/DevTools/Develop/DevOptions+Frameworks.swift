@@ -6,6 +6,7 @@ import Config
 import Foundation
 import Functions
 import Node
+import Runtime
 
 extension DevOptions {
   /// A sample's secrets are public, and its resources may be a stranger's.
@@ -14,16 +15,12 @@ extension DevOptions {
   /// Replaces the marker of a CDK, Chalice, Zappa or Terraform project with its templates.
   ///
   /// The tool runs in a child process: it needs the local AWS server, which has threads, and the master process must have none.
-  mutating func resolveFramework(sample: String?) throws(FunctionError) {
+  mutating func resolveFramework(isSearched: Bool) throws(FunctionError) {
     guard let found = FrameworkProject(marker: file ?? "", options: project) else { return }
     frameworks = [found] + siblings.compactMap { FrameworkProject(marker: $0, options: project) }.filter { $0.siblingName != nil }
     for index in frameworks.indices where frameworks.count > 1 { frameworks[index].hasSiblings = true }
     frameworks[0].takesSamples = found.kind == .cdk && takesSamples
-    if let sample {
-      frameworks[0].sample = sample
-      let copy: ExternalCommand = ExternalCommand(["cp", BuildFiles.shown(sample), BuildFiles.shown(found.file)])
-      NodeCommands.complain("warning: the project has only a sample of its settings, so that is used; for your own values, run `\(copy)`")
-    }
+    if isSearched, !BuildFiles.exists(found.file) { frameworks[0].sample = try DevOptions.settings(replacingThoseOf: found) }
     projectFolder = found.folder
     // They are the module's variables, and the template has none.
     if found.kind == .terraform { project.parameters = [:] }
@@ -50,6 +47,20 @@ extension DevOptions {
       project.code = project.code.filter { generated[0].appliedCode?.contains($0.key) != true }.mapValues { BuildFiles.absolute($0) }
       project.givenRegion = project.givenRegion ?? generated[0].region
     }
+  }
+
+  /// The file that stands for a project's absent settings.
+  private static func settings(replacingThoseOf project: FrameworkProject) throws(FunctionError) -> String? {
+    let absent: String = BuildFiles.shown(project.file)
+    if let sample = SampleFiles.sample(of: project.file) {
+      let copy: ExternalCommand = ExternalCommand(["cp", BuildFiles.shown(sample), absent])
+      NodeCommands.complain("warning: the project has only a sample of its settings, so that is used; for your own values, run `\(copy)`")
+      return sample
+    }
+    guard let defaults = DefaultSettings(in: project.folder + "/") else { return nil }
+    NodeCommands.complain(
+      "warning: \(Shown.text(absent)) does not exist, so it is taken to be \(defaults.text); create it before you deploy")
+    return try defaults.write()
   }
 
   /// The work of that child process.

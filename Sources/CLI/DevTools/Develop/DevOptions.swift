@@ -67,7 +67,8 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
       options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll,
       completesDocument: !functions.isEmpty || !project.values.isEmpty, takesSample: takesSamples)
     var found: [String] = try search.files(named: file)
-    let sample: String? = found[0] == file ? nil : SampleFiles.sample(of: found[0])
+    let isSearched: Bool = found[0] != file
+    project.takesSamples = takesSamples
     if project.resourceFiles.isEmpty, setupCommands.isEmpty, AWSTarget(project) == .local {
       for file in search.tableTemplates(for: found) {
         NodeCommands.complain("Creating the resources of \(ExternalCommand([file]))")
@@ -78,7 +79,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]
     projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
-    try resolveFramework(sample: sample)
+    try resolveFramework(isSearched: isSearched)
     try resolvePrograms()
     resolveService()
     project.givenRegion = project.givenRegion ?? SAMConfiguration(for: main, options: project).region

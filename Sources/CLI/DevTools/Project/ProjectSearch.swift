@@ -28,7 +28,7 @@ struct ProjectSearch {
   var choosesAll: Bool = false
   /// Whether options supply what an OpenAPI document refers to.
   var completesDocument: Bool = false
-  /// Whether the result may be the absent settings of Chalice or Zappa, if nothing but their sample is found.
+  /// Whether the result may be the absent settings of a framework, if nothing but their sample or their application is found.
   var takesSample: Bool = false
 
   /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
@@ -125,12 +125,24 @@ struct ProjectSearch {
   }
 
   /// The templates without functions that declare a table, bucket or queue which these projects name.
-  func dataTemplates(for projects: [FrameworkProject]) -> [String] { dataTemplates { name, _ in projects.contains { $0.needs(name) } } }
+  func dataTemplates(for projects: [FrameworkProject]) -> [String] {
+    let folders: [String] = projects.map { BuildFiles.shown($0.folder + "/.chalice") }
+    let hidden: [String] = folders.flatMap { folder in BuildFiles.names(in: folder).map { "\(folder)/\($0)" } }
+      .filter(ProjectSearch.looksLikeTemplate)
+    for file in hidden where candidate(file)?.hasErrors != false {
+      NodeCommands.complain("warning: a template with errors is skipped; `tidegate dev \(ExternalCommand([file]))` shows them")
+    }
+    return dataTemplates(besides: hidden) { name, _ in projects.contains { $0.needs(name) } }
+  }
 
   /// Of variants, none is chosen.
-  private func dataTemplates(rankMax: Int = 0, where isNeeded: (_ name: String, _ type: String) -> Bool) -> [String] {
+  private func dataTemplates(
+    rankMax: Int = 0, besides more: [String] = [], where isNeeded: (_ name: String, _ type: String) -> Bool
+  )
+    -> [String]
+  {
     var declaring: [String: Set<String>] = [:]
-    let files: [String] = ProjectSearch.templates(below: ".").files
+    let files: [String] = ProjectSearch.templates(below: ".").files + more
     for each in candidates(files) where each.rank <= rankMax && !each.hasErrors {
       for resource in each.stack?.inventory.resources ?? [] {
         guard let name = DataResource(resource, stack: "")?.name, isNeeded(name, resource.type) else { continue }
@@ -201,8 +213,10 @@ struct ProjectSearch {
     } else if let file = unread.first {
       NodeCommands.complain("warning: a template that cannot be read is skipped; `\(command) \(ExternalCommand([file]))` shows why")
     }
-    if groups.isEmpty, isComplete, takesSample, case let absent = folders.flatMap(SampleFiles.absentMarkers), absent.count == 1 {
-      return absent
+    if groups.isEmpty, isComplete, takesSample {
+      let sampled: [String] = folders.flatMap(SampleFiles.absentMarkers)
+      let absent: [String] = sampled.isEmpty ? folders.compactMap(DefaultSettings.init).map(\.marker) : sampled
+      if absent.count == 1 { return absent }
     }
     if groups.count == 1, isComplete { return groups[0] }
     let limit: String =

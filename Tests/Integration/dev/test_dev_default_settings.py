@@ -1,0 +1,45 @@
+"""`tidegate dev` runs a framework's application whose settings file is not in the repository."""
+from support.harness import full_only
+from support.registries import BuildCase, wheel
+from support.serverless import FRAMEWORKS, WITH_CHALICE, command, template
+
+CHALICE: str = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return 'served'\n"
+FLASK: str = "from flask import Flask\nweb = Flask(__name__)\n@web.route('/a')\ndef show(): return 'served'\n"
+
+
+class DefaultSettings(BuildCase):
+    def failure(self, files: dict[str, object], *options: str) -> str:
+        done = command("dev", *options, folder=self.project(files), environment=self.environment)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        return done.stderr
+
+    def test_chalice_runs_with_the_table_of_a_template_in_its_settings_folder(self) -> None:
+        self.environment |= WITH_CHALICE
+        table = {"Type": "AWS::DynamoDB::Table", "Properties": {
+            "TableName": "links", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+            "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}}
+        files = {"api/app.py": CHALICE + "TABLE = 'links'\n", "api/.chalice/tables.json": template(Links=table),
+                 "api/.chalice/broken.yaml": "Resources: [AWS::SQS::Queue"}
+        dev = self.serve(files)
+        self.assert_body(dev, "served", "/api/a")
+        self.assertIn("api/.chalice/config.json does not exist, so it is taken to be", dev.process.output)
+        self.assertRegex(dev.process.output, "table Links +links")
+        self.assertIn("`tidegate dev api/.chalice/broken.yaml` shows them", dev.process.output)
+        self.assert_only_files(files)
+
+    def test_a_cdk_application_is_synthesized(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "aws_cdk", "2.0", code="def App(): raise ValueError('it was run')")
+        files = {"app.py": "import aws_cdk\naws_cdk.App()", "requirements.txt": "aws_cdk"}
+        self.assertIn("failed: ValueError: it was run", self.failure(files))
+
+    @full_only
+    def test_zappa_runs_the_flask_application(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        self.assert_body(self.serve({"shop.py": FLASK, "requirements.txt": "flask\nzappa"}), "served", "/dev/a")
+
+    def test_nothing_is_assumed_for_other_clients_for_aws_or_among_several_applications(self) -> None:
+        for options in (["--listen", "0.0.0.0:0"], ["--aws"]):
+            self.assertIn("Chalice needs .chalice/config.json", self.failure({"app.py": CHALICE}, *options))
+        self.assertIn("Chalice needs .chalice/config.json", self.failure({"a/app.py": CHALICE, "b/app.py": CHALICE}))
+        self.assertIn("`zappa init`", self.failure({"a.py": FLASK, "b.py": FLASK, "requirements.txt": "zappa"}))
