@@ -72,6 +72,14 @@ def complains(body):
     return {"statusCode": 200, "body": text}
 def bucket(body):
     aws("s3").list_objects_v2(Bucket="MY_BUCKET")
+def listed(body):
+    aws("s3").create_bucket(Bucket="lists")
+    if not aws("s3").list_objects_v2(Bucket="lists", Prefix="a.csv/")["KeyCount"]:
+        raise ValueError("no rows")
+def service(body):
+    __import__("boto3").resource("dynamodb").put_item(Item={})
+def prefixed(body):
+    raise ValueError("Invalid header padding")
 def incomplete(body):
     aws("dynamodb").get_item(TableName="counts")
 def imitated(body):
@@ -281,6 +289,9 @@ STEPS: dict[str, str] = {
     "collected": "out of range; because the table counts has no matching item",
     "complains": "200 Invalid id; because the table counts has no matching item",
     "bucket": "MY_BUCKET, which does not exist, change that to a valid name such as my-bucket",
+    "listed": "aws s3 cp FILE s3://lists/a.csv'",
+    "service": 'call put_item on boto3.resource("dynamodb").Table(NAME)',
+    "prefixed": "leave out `Bearer `",
     "incomplete": "the call lacks Key",
     "imitated": "no cluster; because the local AWS server only imitates ecs",
     "misplaced": "copy src/lib/views/get.py to src/views/get.py",

@@ -202,7 +202,9 @@ class Clones(BuildCase):
     def test_a_chalice_application_runs_from_a_package_with_a_warning(self) -> None:
         self.environment |= WITH_CHALICE
         code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
-        dev = self.serve({".chalice/config.json": {"version": "2.0", "app_name": "shop"}, "app/__init__.py": code})
+        # As setuptools 60 does.
+        code += "import __main__\n__main__.__file__\n"
+        dev = self.serve({"a/.chalice/config.json": {"version": "2.0", "app_name": "shop"}, "a/app/__init__.py": code, "a/pyvenv.cfg": ""})
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("Chalice does not deploy the package app", dev.process.output)
 

@@ -36,7 +36,9 @@ class Programs(BuildCase):
 
     def test_a_result_is_reused_until_a_variable_changes_and_no_credentials_reach_the_program(self) -> None:
         word = "[process.env.COLOUR, process.env.AWS_ACCESS_KEY_ID, '${sls:stage}'].join()"
-        program = f"require('fs').appendFileSync('runs.log', 'x'); module.exports = Promise.resolve({configuration(word)});"
+        # Like yargs, it lists a folder above the loader. That folder changes with each result.
+        program = "require('fs').readdirSync(require('path').dirname(require.main.path));"
+        program += f"require('fs').appendFileSync('runs.log', 'x'); module.exports = Promise.resolve({configuration(word)});"
         self.project({"api/serverless.js": program, "api/app.js": CODE, "web/serverless.js": CODE})
         for colour in ("red", "red", "blue"):
             environment = {**self.environment, "COLOUR": colour, "AWS_ACCESS_KEY_ID": "mine"}
@@ -104,6 +106,12 @@ class Programs(BuildCase):
             self.assertIn("`cp own.ts.example own.ts`", command(*arguments, folder=self.folder, environment=self.environment).stderr)
         write(self.folder, {"own.ts": "export const word = 'own';", "more.sample.json": {"word": "edited"}})
         self.assert_body(dev, "owneditedc")
+
+    def test_a_program_may_write_the_configuration_in_place_of_exporting_it(self) -> None:
+        source = "import fs from 'fs'; fs.writeFileSync('./serverless.json', JSON.stringify(" + configuration("'written'") + "));"
+        files = {"serverless.ts": source, "app.js": CODE}
+        self.assertIn("written", command("invoke", "app", folder=self.project(files), environment=self.environment).stdout)
+        self.assert_only_files(files)
 
     def test_services_are_served_together_without_the_infrastructure_beside_them(self) -> None:
         files = {"shop-service/serverless.ts": "export default " + configuration("'first'"), "shop-service/app.js": CODE,

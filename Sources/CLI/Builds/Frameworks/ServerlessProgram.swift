@@ -10,7 +10,7 @@ import Runtime
 public struct ServerlessProgram {
   /// What Programs/serverless-loader.cjs has seen.
   private struct Report: Decodable {
-    let files: [String]
+    var files: [String]
     let variables: [String]
     let unset: [String]
     let absent: [String]
@@ -175,7 +175,10 @@ public struct ServerlessProgram {
     command.environment["TIDEGATE_WORKSPACE"] = members.map { JSONValue(texts: $0).text() }
     command.timeoutSeconds = ServerlessProgram.timeoutSeconds
     try command.run { context.progress("  " + $0) }
-    return try Report(in: output)
+    var report: Report = try Report(in: output)
+    // Packages such as yargs list each folder up to the root. As inputs, those would be searched and watched with all their content.
+    report.files.removeAll { path in path == "/" || [script, context.root].contains { $0.hasPrefix(path + "/") } }
+    return report
   }
 
   private func esbuild(in modules: [String]) -> String? {

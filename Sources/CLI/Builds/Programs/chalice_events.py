@@ -9,6 +9,8 @@ if TYPE_CHECKING:
 
 # The project's modules must not hide those that Chalice imports.
 sys.path[:] = filter(None, sys.path)
+# `python -c` does not set this, and setuptools 60 reads it in every frame when Chalice imports pip.
+__file__ = os.devnull
 package: "Any" = importlib.import_module("chalice.package")
 cli: "Any" = importlib.import_module("chalice.cli")
 # A release without these internals still packages the application.

@@ -340,8 +340,15 @@ function unsetVariables(lacksValue) {
 }
 
 async function evaluateService() {
+  // Some programs export nothing, and write the framework's file instead. That file would hide the program at the next start.
+  let written;
+  const write = fs.writeFileSync;
+  fs.writeFileSync = (file, content, ...rest) => {
+    if (path.resolve(String(file)) !== path.resolve('serverless.json')) return write(file, content, ...rest);
+    written = JSON.parse(content);
+  };
   const exported = await require(entry);
-  const value = await (exported?.default ?? exported);
+  const value = await (exported?.default ?? (exported?.service ? exported : (written ?? exported)));
   const result = typeof value === 'function' ? await value() : value;
   if (!result?.services) checkService(Object(result));
   return result;

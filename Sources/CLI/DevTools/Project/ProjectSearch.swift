@@ -354,7 +354,9 @@ struct ProjectSearch {
       let names: [String] = BuildFiles.names(in: folder + ".")
       if !paths.isEmpty, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) {
         // `python -m venv .` makes an environment of the project's own folder.
-        if names.contains("pyvenv.cfg"), names.contains(where: ProjectOptions.conventionalFiles.contains) { paths.append(folder) }
+        if names.contains("pyvenv.cfg"), ProjectOptions.conventionalFiles.map({ folder + $0 }).contains(where: BuildFiles.exists) {
+          paths.append(folder)
+        }
         continue
       }
       paths.append(folder)

@@ -45,7 +45,9 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     if "TableName" in request and (result.get("Count") == 0 or wants_item and not {"Item", "Attributes"} & set(result)):
         return tagged("no item", project.seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
     if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
-        command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{request.get('Prefix', '')}NAME")
+        # s3fs lists the name of an absent file as a folder.
+        key = re.sub(r"(\.[A-Za-z]\w{1,6})/?NAME$", r"\1", request.get("Prefix", "") + "NAME")
+        command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{key}")
         return f"because the bucket has no matching object, upload one with --setup {shlex.quote(command)}"
     if result.get("Parameters") == []:
         command = f"aws ssm put-parameter --name {shlex.quote(request['Path'].rstrip('/') + '/NAME')} --type String --value VALUE"
