@@ -101,8 +101,8 @@ class Search(unittest.TestCase):
             self.assertIn("run `tidegate dev zappa_settings.json`", dev.process.output)
 
     def test_a_chalice_project_in_a_skipped_folder_is_named(self) -> None:
-        with Project({"api/pyvenv.cfg": "", "api/app.py": "import chalice", "api/.chalice/config.json": {}}) as folder:
-            self.assertIn("name ./api/.chalice/config.json", command("dev", folder=folder).stderr)
+        with Project({"build/app.py": "import chalice", "build/.chalice/config.json": {}}) as folder:
+            self.assertIn("name ./build/.chalice/config.json", command("dev", folder=folder).stderr)
 
     def test_the_error_of_the_only_template_is_shown(self):
         with Project({"app/api.yaml": "Resources:\n  A: {Type: AWS::Serverless::Function\n"}) as folder:
