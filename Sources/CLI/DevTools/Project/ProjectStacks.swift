@@ -146,7 +146,7 @@ final class ProjectStacks {
   }
 
   private func findRemoteCode() throws(DefinitionFileFault) {
-    let origin: String? = options.frameworks.first { $0.kind == .cdk }?.file
+    let origin: String? = options.frameworks.first { $0.kind == .cdk }.map { $0.folder + "/cdk.json" }
     for index in stacks.indices { warnings += try stacks[index].findRemoteCode(origin: origin) }
     let context: BuildContext = options.frameworkContext
     warnings += stacks.flatMap { $0.warningsAboutReplacedCode(in: context) }
