@@ -92,6 +92,10 @@ const unsigned char *const tg_program_serverless_sdk = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/serverless_sdk.py"
   , 0};
 
+const unsigned char *const tg_program_serverless_files = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/serverless-files.cjs"
+  , 0};
+
 const unsigned char *const tg_program_serverless_variable = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/serverless-variable.cjs"
   , 0};

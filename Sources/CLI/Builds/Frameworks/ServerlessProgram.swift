@@ -25,7 +25,8 @@ public struct ServerlessProgram {
 
     var advice: String? {
       let names: String = unset.prefix(20).map { Shown.text($0) }.joined(separator: ", ")
-      return unset.isEmpty ? nil : "reads variables that are not set: \(names); set one with --value env:NAME=VALUE"
+      let offline: String = unset.contains("IS_OFFLINE") ? "; for its serverless-offline settings, pass --value env:IS_OFFLINE=true" : ""
+      return unset.isEmpty ? nil : "reads variables that are not set: \(names); set one with --value env:NAME=VALUE" + offline
     }
 
     /// Task runners such as Nx load a `.env` that the program itself does not read.
@@ -61,8 +62,11 @@ public struct ServerlessProgram {
     BuildFiles.text(service)?.contains("${cf:" + BuildFiles.name(BuildFiles.parent(BuildFiles.absolute(program))) + "-") == true
   }
 
-  private static let loader: String = String(cString: tg_program_serverless_loader)
-  private static let variableLoader: String = String(cString: tg_program_serverless_variable)
+  private static let scripts: [String: String] = [
+    "serverless-loader.cjs": String(cString: tg_program_serverless_loader),
+    "serverless-files.cjs": String(cString: tg_program_serverless_files),
+    "serverless-variable.cjs": String(cString: tg_program_serverless_variable),
+  ]
   private static let timeoutSeconds: Int = 120
   private static let samplesMax: Int = 4
 
@@ -84,13 +88,14 @@ public struct ServerlessProgram {
     if BuildFiles.name(file).hasPrefix("serverless-compose.") || has("@serverless/typescript|serverless/aws") { return true }
     // The configuration itself may be in another file.
     if has(#"(?i)(module\.exports ?=|export default|export ?\{) ?serverless_?config(uration)?\b"#) { return true }
+    if has(#"export (\*|\{ ?default ?\}) from ["']\.[^"']*(?i:config|serverless)"#), !has("handler") { return true }
     return ["service", "provider", "functions", "resources"].count { has(#"\b\#($0)["']?\s*[:,}]"#) } >= 2
   }
 
   /// Runs the program, unless no file or variable that it read the last time has changed.
   func evaluate() throws(FunctionError) -> String {
     let identity: [String] =
-      [file, ServerlessProgram.loader, ServerlessProgram.variableLoader, JSONValue(texts: variables).text(), request ?? ""] + arguments
+      [file, JSONValue(texts: variables).text(), request ?? ""] + ServerlessProgram.scripts.values.sorted() + arguments
       + (options.takesSamples ? ["samples"] : [])
     do {
       let output: String = try context.result(
@@ -165,8 +170,7 @@ public struct ServerlessProgram {
 
   private func run(into output: String, modules: [String], members: [String: String]? = nil, allowsAbsent: Bool = false) throws -> Report {
     let script: String = output + "/serverless-loader.cjs"
-    try BuildFiles.write(ServerlessProgram.loader, to: script)
-    try BuildFiles.write(ServerlessProgram.variableLoader, to: output + "/serverless-variable.cjs")
+    for (name, text) in ServerlessProgram.scripts { try BuildFiles.write(text, to: "\(output)/\(name)") }
     var command: ExternalCommand = ExternalCommand(
       ["node", "--enable-source-maps", script, file, output, esbuild(in: modules) ?? ""] + arguments, in: folder, adding: variables)
     if !modules.isEmpty { command.environment["NODE_PATH"] = modules.joined(separator: ":") }

@@ -8,13 +8,13 @@ const path = require('path');
 const { pathToFileURL } = require('url');
 const util = require('util');
 const vm = require('vm');
+const { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stem } = require('./serverless-files.cjs');
 const { evaluateVariable } = require('./serverless-variable.cjs');
 
 const [entry, output, esbuild] = process.argv.splice(2, 3, 'package');
 const TYPESCRIPT = ['.ts', '.tsx', '.mts', '.cts'];
-const { existsSync, readFileSync, readdirSync } = fs;
+const { existsSync, readFileSync } = fs;
 const environment = process.env;
-const files = new Set();
 const variables = new Set();
 const sources = [];
 const absent = new Set();
@@ -26,20 +26,8 @@ const samples = JSON.parse(readFileSync(path.join(output, 'samples.json'), 'utf8
 
 const isOwn = (file) => !file.includes('/node_modules/');
 const lackOfPackage = (message) => Object.assign(new Error(message), { needsPackages: true });
-const shown = (file) => path.relative('.', file);
 const ancestors = (folder) => (folder === '/' ? [folder] : [folder, ...ancestors(path.dirname(folder))]);
-const stem = (name) => name.replace(/\.(json|[cm]?[jt]sx?)$/, '');
-const namesIn = (folder) => attempt(() => readdirSync(folder)) ?? [];
-const manifestIn = (folder) => attempt(() => JSON.parse(readFileSync(`${folder}/package.json`, 'utf8').trim())) ?? {};
 const packageOf = (name) => name.split('/', name.startsWith('@') ? 2 : 1).join('/');
-
-function attempt(action) {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
-}
 
 // ---- What the result depends on.
 
@@ -53,7 +41,9 @@ for (const name of ['readFileSync', 'existsSync', 'readdirSync', 'readFile', 're
     if (!sample) return original(file, ...rest);
     files.add(sample);
     warnings.add(`${shown(file)} does not exist, so ${shown(sample)} is used; for your own values, copy it to that name`);
-    return original(sample, ...rest);
+    // A sample often explains its values in comments, which JSON does not allow.
+    const isJSON = name === 'readFileSync' && file.endsWith('.json') && rest[0] === 'utf8';
+    return isJSON ? original(sample, 'utf8').replace(/^[ \t]*\/\/.*/gm, '') : original(sample, ...rest);
   };
 }
 
@@ -167,27 +157,6 @@ function resolveWith(aliases) {
 }
 
 // ---- The steps that supply an absent module.
-
-// Projects often keep a file with their settings out of Git.
-function fileStep(file, content = '') {
-  files.add(file);
-  if (/\bundefined\b/.test(shown(file))) return 'a value in that path seems to be unset';
-  const writes = (command) => /\b(cp|ln)\b|>/.test(command) && command.trim().split(/[\s>]/).at(-1) === shown(file);
-  const writer = Object.entries(manifestIn('.').scripts ?? {}).find(([, text]) => String(text).split(/[&;|)]/).some(writes));
-  if (writer) return `create ${file}${content}; in ${process.cwd()}, \`npm run ${writer[0]}\` may do that: it runs \`${writer[1]}\``;
-  const start = path.basename(file).slice(0, 3).toLowerCase();
-  const similar = namesIn(path.dirname(file)).filter((each) => each.toLowerCase().startsWith(start)).slice(0, 5);
-  return `create ${file}${content}, or correct the path${similar.length ? ` (that folder has ${similar.join(', ')})` : ''}`;
-}
-
-function importStep(target, name, importer) {
-  const file = stem(target) === target ? target + (existsSync(target) ? '/index' : '') + path.extname(importer) : target;
-  const source = existsSync(importer) ? readFileSync(importer, 'utf8') : '';
-  const imports = [...source.matchAll(/\bimport ([\w\s{},$]{1,300}) from ['"]([^'"]{1,300})/g)];
-  const clause = imports.find((match) => match[2] === name)?.[1].replace(/ as \w+/g, '').replace(/\s+/g, ' ');
-  if (!clause || file.endsWith('.json')) return fileStep(file);
-  return fileStep(file, clause.startsWith('{') ? ` with the exports ${clause}` : ` with a default export for \`${clause}\``);
-}
 
 // Whether a package.json expects the name from outside the workspace.
 function isListed(name, importer) {
@@ -372,6 +341,8 @@ function describe(error) {
   const lacksStage = !process.argv.includes('--stage') && sources.some((text) => text.includes('argv') && text.includes('stage'));
   const hasOtherCause = error?.absentPackage || error instanceof ReferenceError || isInvalidJSON;
   if (lacksStage && !hasOtherCause) parts.push('if it needs a stage on the command line, add --parameter stage=NAME');
+  const hasStep = parts.length > 1 || String(error?.message).includes('; ') || unsetVariables((name) => !environment[name]).length > 0;
+  if (place && !hasStep) parts.push(error.place ? 'correct that line' : lineStep(place, error));
   return [...parts, ...warnings].join('; ');
 }
 

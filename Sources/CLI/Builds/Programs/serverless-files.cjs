@@ -1,0 +1,76 @@
+// Looks at the project's files for serverless-loader.cjs, and describes how to supply an absent one. Settings are often kept out of Git.
+'use strict';
+// The loader replaces these functions later, to record what the project reads.
+const { existsSync, readFileSync, readdirSync } = require('fs');
+const path = require('path');
+
+// The files that the result depends on.
+const files = new Set();
+
+const shown = (file) => path.relative('.', file);
+const stem = (name) => name.replace(/\.(json|[cm]?[jt]sx?)$/, '');
+const namesIn = (folder) => attempt(() => readdirSync(folder)) ?? [];
+const textOf = (file) => attempt(() => readFileSync(file, 'utf8')) ?? '';
+const manifestIn = (folder) => attempt(() => JSON.parse(textOf(`${folder}/package.json`).trim())) ?? {};
+
+function attempt(action) {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}
+
+// The scripts of package.json and the Makefile's targets, each as its command and its text.
+function scripts() {
+  const targets = [...textOf('Makefile').matchAll(/^([\w-]+):.*((?:\r?\n(?:\t|if|else|endif).*)+)/gm)];
+  return [
+    ...Object.entries(manifestIn('.').scripts ?? {}).map(([name, text]) => [`npm run ${name}`, String(text)]),
+    ...targets.map(([, name, text]) => [`make ${name}`, text.trim().replace(/;?\s*\n\s*/g, '; ')]),
+  ];
+}
+
+function writes(command, file) {
+  const target = command.trim().split(/[\s>]/).at(-1).replace(/^(\.|\$\(\w+\))\//, '');
+  return /\b(cp|ln)\b|>/.test(command) && target === shown(file);
+}
+
+function fileStep(file, content = '') {
+  files.add(file);
+  if (/\bundefined\b/.test(shown(file))) return 'a value in that path seems to be unset';
+  const [command, text] = scripts().find(([, each]) => each.split(/[&;|]|\)(?!\/)/).some((part) => writes(part, file))) ?? [];
+  if (command) return `create ${file}${content}; in ${process.cwd()}, \`${command}\` may do that: it runs \`${text.slice(0, 300)}\``;
+  const start = path.basename(file).slice(0, 3).toLowerCase();
+  const similar = namesIn(path.dirname(file)).filter((each) => each.toLowerCase().startsWith(start)).slice(0, 5);
+  return `create ${file}${content}, or correct the path${similar.length ? ` (that folder has ${similar.join(', ')})` : ''}`;
+}
+
+// The properties that a source reads from one of its variables, such as `region` and `table.name`.
+function keysOf(variable, source) {
+  const uses = [...source.matchAll(/(?<![\w$./'"-])([\w$]{1,60})\??\.([\w$.?]{1,200})(\(?)/g)].filter((use) => use[1] === variable);
+  const keys = uses.map(([, , chain, call]) => chain.replaceAll('?', '').split('.').slice(0, call ? -1 : undefined).join('.'));
+  return [...new Set(keys)].filter(Boolean).slice(0, 20).join(', ');
+}
+
+function importStep(target, name, importer) {
+  const file = stem(target) === target ? target + (existsSync(target) ? '/index' : '') + path.extname(importer) : target;
+  const source = textOf(importer);
+  const imports = [...source.matchAll(/\b(?:import|const) ([\w\s{},$*]{1,300}) (?:from |= require\()['"]([^'"]{1,300})/g)];
+  const clause = imports.find((match) => match[2] === name)?.[1].replace(/(?<!\*) as \w+/g, '').replace(/\s+/g, ' ');
+  if (!clause) return fileStep(file);
+  const keys = clause.startsWith('{') ? clause : keysOf(clause.replace('* as ', ''), source);
+  if (file.endsWith('.json')) return fileStep(file, keys && ` with the keys ${keys}`);
+  if (/^[{*]/.test(clause)) return fileStep(file, keys && ` with the exports ${keys}`);
+  return fileStep(file, ` with a default export for \`${clause}\`${keys && ` that has ${keys}`}`);
+}
+
+// For an error that has no more specific step. The place has the form FILE:LINE:COLUMN.
+function lineStep(place, error) {
+  const [, file, line] = /^(.*):(\d+):\d+$/.exec(place);
+  const code = textOf(file).split('\n')[line - 1]?.trim().slice(0, 160) ?? '';
+  const key = /\(reading '(.*)'\)|destructure property '([^']*)'/.exec(error?.message)?.slice(1).find(Boolean);
+  if (key) return `give the settings that \`${code}\` reads an object with ${key}, or correct that line`;
+  return error instanceof TypeError || error instanceof ReferenceError ? `correct \`${code}\`` : 'meet the condition before that line';
+}
+
+module.exports = { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stem };
