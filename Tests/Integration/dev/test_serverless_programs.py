@@ -97,7 +97,8 @@ class Programs(BuildCase):
     def test_samples_stand_for_absent_settings_under_dev_until_those_exist(self) -> None:
         source = "import 'dotenv/config'; import {word} from './own'; import more from './more.json'; export default "
         files = {"serverless.ts": source + configuration("word + more.word + process.env.NEEDED.trim()"), "app.js": CODE,
-                 "own.ts.example": "export const word: string = 'a';", "more.sample.json": {"word": "b"}, ".env.example": "NEEDED=c"}
+                 "own.ts.example": "export const word: string = 'a';", ".env.example": "NEEDED=c",
+                 "more.sample.json": '{\n  // A comment\n  "word": "b"}'}
         dev = self.serve(files)
         self.assert_body(dev, "abc")
         self.assertIn("own.ts does not exist, so own.ts.example is used", dev.process.output)
@@ -140,10 +141,12 @@ class Programs(BuildCase):
         queue = {"resources": {"Resources": {"": {"Type": "AWS::SQS::Queue"}}}}
         dev = self.serve({"serverless.js": "module.exports = " + json.dumps(service("root") | queue), "app.js": CODE,
                           "other/serverless.yml": service("other"), "tests/serverless.yml": service("fixture"),
+                          "infra/main.tf": 'resource "aws_apigatewayv2_api" "a" {}',
                           "part/serverless.ts": "import type {AWS} from '@serverless/typescript'; export default {}"})
         self.assert_body(dev, "root")
         self.assertIn("has an empty logical id", dev.process.output)
         self.assertIn("to serve it, run `tidegate dev other/serverless.yml`", dev.process.output)
+        self.assertIn("to serve it, run `tidegate dev infra/main.tf`", dev.process.output)
         self.assertNotRegex(dev.process.output, "(tests|part)/serverless")
 
     def test_a_failed_installation_is_named_instead_of_variables(self) -> None:
@@ -225,6 +228,10 @@ class Obstacles(BuildCase):
             ("import './src/lib/myWrod'", {}, "that folder has myWord.ts"),
             ("import './src/lib'", {}, "src/lib/index.ts"),
             ("import './own'", {"package.json": {"scripts": {"setup": "cp local.ts own.ts"}}}, "`cp local.ts own.ts`"),
+            ("import './own'", {"Makefile": "clean:\n\trm own.ts\nsetup: clean\n\tjq . all > $(ROOT)/own.ts\n"}, "`make setup` may"),
+            ("import * as own from './own.json'; own.db.url.trim(); own.key", {}, "own.json with the keys db.url, key"),
+            ("import own from './own.json'; own.db.url", {"own.json": {}}, "own.db.url.* reads an object with url"),
+            ("if (!process.env.IS_OFFLINE) throw 'no'", {}, "env:IS_OFFLINE=true"),
             ("import '@own/a'", {"tsconfig.json": {"extends": "./paths.json"}}, "extends ./paths.json, which does not exist"),
             ("import '@own/a'", {"tsconfig.json": {"compilerOptions": {"paths": {"@own/*": "src/*"}}}}, "in brackets"),
             ("require(`./${process.env.NEEDED}.json`)", {".env": "NEEDED=1"}, "seems to be unset.*.env has NEEDED"),
@@ -256,9 +263,16 @@ class Services(BuildCase):
         self.assertRegex(dev.process.output, "not served until you start again: .*apps/a/serverless.ts.*unfinished")
 
     def test_a_program_that_only_exports_another_file_is_found(self) -> None:
-        dev = self.serve({"a/serverless.ts": "import serverlessConfig from './all';\nmodule.exports = serverlessConfig;", "a/app.js": CODE,
-                          "a/all.ts": "export default " + configuration("'first'")})
-        self.assert_body(dev, "first")
+        for source in ("import serverlessConfig from './all';\nmodule.exports = serverlessConfig;", "export {default} from './config';"):
+            self.project({"a/serverless.ts": source, "a/app.js": CODE, "a/all.ts": "export default " + configuration("'first'"),
+                          "a/config.ts": "export {default} from './all';"})
+            self.assertIn("first", command("invoke", "app", folder=self.folder, environment=self.environment).stdout)
+
+    def test_a_program_beside_a_yaml_file_is_named(self) -> None:
+        dev = self.serve({"a/serverless.ts": "export default " + configuration("'program'"), "a/serverless.yml": service("yaml"),
+                          "a/app.js": CODE})
+        self.assert_body(dev, "yaml")
+        self.assertIn("`tidegate dev a/serverless.ts`", dev.process.output)
 
     def test_a_program_does_not_stop_the_only_other_application(self) -> None:
         self.project({"a/serverless.ts": "export default " + configuration("'first'"), "b/app.js": CODE,

@@ -98,6 +98,11 @@ public struct TerraformModule {
     return module.hasAPI && module.hasFunction ? file : nil
   }
 
+  /// Those results of `roots` that declare an API.
+  public static func rootsWithAPI(among folders: [String]) -> [String] {
+    roots(among: folders).filter { TerraformModule(folder: BuildFiles.parent(BuildFiles.absolute($0))).hasAPI }
+  }
+
   /// One file of each root module with functions or APIs. Of several environments, only the nearest to development is returned.
   /// - Parameter folders: each is empty for the current folder, or ends with a slash.
   /// - Parameter withData: looks for tables, buckets, queues and topics instead.

@@ -1,6 +1,7 @@
 // `tidegate dev`: runs a node with a generated configuration and a temporary data folder.
 import APIModel
 import Builds
+import CloudFormation
 import Commands
 import Config
 import Foundation
@@ -48,6 +49,9 @@ public enum DevCommand {
     if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) ?? variant(of: options) {
       let served: String = BuildFiles.shown(options.frameworks.first?.file ?? options.file ?? "")
       report("Serving \(served); to serve \(source) instead, run `tidegate dev \(source)`")
+    }
+    for (served, program) in given.file == nil ? servedFiles.compactMap(hiddenProgram) : [] {
+      report("Serving \(ExternalCommand([served])); for the program beside it, run `tidegate dev \(ExternalCommand([program]))`")
     }
     let first: String? = options.frameworks.first.map { BuildFiles.shown($0.file) } ?? options.file
     // A search of the subfolders has reported what it skipped.
@@ -120,6 +124,14 @@ public enum DevCommand {
   private static func refuse(_ reason: String) -> Int32 {
     NodeCommands.complain("tidegate: \(reason)")
     return MasterExit.badStart
+  }
+
+  /// A program such as `serverless.ts` beside this `serverless.yml`. Like the framework, `dev` prefers the latter.
+  private static func hiddenProgram(besides file: String) -> (served: String, program: String)? {
+    guard ProjectOptions.serviceFiles.contains(BuildFiles.name(file)), !TemplateFile.isProgram(file) else { return nil }
+    let programs: [String] = ProjectOptions.serviceFiles.filter(TemplateFile.isProgram)
+    let paths: [String] = programs.map { file.dropLast(BuildFiles.name(file).count) + $0 }
+    return paths.first(where: ProjectOptions.isProjectFile).map { (file, $0) }
   }
 
   /// A template such as `template-python.yaml` beside the usual one, unless it is a backup, nested, or the output of `sam package`.

@@ -11,14 +11,7 @@ import Runtime
 struct ProjectSearch {
   private typealias Candidate = ProjectCandidate
 
-  static let foldersMax: Int = 2_000
-  static let templatesMax: Int = 100
   private static let applicationsMax: Int = 8
-  private static let fileBytesMax: Int = 2 << 20
-  private static let skippedFolders: Set<String> = [
-    "node_modules", "site-packages", "__pycache__", "venv", "build", "dist", "target", "vendor", "cdk.out", "botocore", "samcli",
-    "chalice.out",
-  ]
 
   let options: ProjectOptions
   /// What the user types before a file's name, for the advice in errors.
@@ -37,7 +30,7 @@ struct ProjectSearch {
     if choosesAll {
       let folder: String = named ?? "."
       guard BuildFiles.isFolder(folder) else { throw FunctionError("--all searches a folder, and \(Shown.text(folder)) is not one") }
-      if !ProjectSearch.templates(below: folder).files.isEmpty { return addingSharedData(to: try choose(in: folder)) }
+      if !ProjectTree.templates(below: folder).files.isEmpty { return addingSharedData(to: try choose(in: folder)) }
     }
     if let named, let marker = SampleFiles.marker(ofSample: named) {
       let copy: String = BuildFiles.exists(marker) ? "" : "run `\(ExternalCommand(["cp", named, marker]))`, fill in its values, and "
@@ -68,26 +61,27 @@ struct ProjectSearch {
     }
     guard let file = try? TemplateFile.locate(chosen), let main = candidate(file), !main.needs.isEmpty else { return [chosen] }
     let others: [String] = BuildFiles.isFolder(chosen) ? (try? TemplateFile.all(at: chosen)) ?? [] : []
-    let all: [Candidate] = candidates([file] + (others.count > 1 ? others : ProjectSearch.templates(below: ".").files))
+    let all: [Candidate] = candidates([file] + (others.count > 1 ? others : ProjectTree.templates(below: ".").files))
     return [chosen] + addingSharedData(to: providers(of: main, among: all)).dropFirst()
   }
 
   /// The other files below the current folder that have an API.
   func alternatives(to files: [String]) -> [String] {
     let served: [String] = files.map { BuildFiles.absolute($0) }
-    return candidates(ProjectSearch.templates(below: ".").files).filter { $0.rank == 2 && !served.contains(BuildFiles.absolute($0.file)) }
+    return candidates(ProjectTree.templates(below: ".").files).filter { $0.rank == 2 && !served.contains(BuildFiles.absolute($0.file)) }
       .map(\.file)
   }
 
-  /// The projects in subfolders that have an API and are not among these files.
+  /// The Terraform projects and the projects in subfolders that have an API and are not among these files.
   func nestedApplications(besides files: [String]) -> [String] {
     let names: [String] = ["template.yaml", "template.yml"] + ProjectOptions.serviceFiles + FrameworkProject.markers.map(\.name)
+    let folders: [String] = ProjectTree.folders(below: ".").paths
     // This check is much cheaper than reading the templates.
-    let found: [String] = ProjectSearch.folders(below: ".").paths.dropFirst().flatMap { folder in names.map { folder + $0 } }
+    let found: [String] = folders.dropFirst().flatMap { folder in names.map { folder + $0 } }
       .filter { BuildFiles.exists($0) && !files.contains($0) && !Candidate.isStray($0) }
     // A program without a provider is a part that another one imports.
     let whole: [String] = found.filter { !TemplateFile.isProgram($0) || BuildFiles.text($0)?.contains("provider:") == true }
-    return whole.isEmpty ? [] : alternatives(to: files).filter(whole.contains)
+    return (whole.isEmpty ? [] : alternatives(to: files).filter(whole.contains)) + TerraformModule.rootsWithAPI(among: folders)
   }
 
   private func hasOnlyInfrastructure(_ file: String) -> Bool {
@@ -128,7 +122,7 @@ struct ProjectSearch {
   func dataTemplates(for projects: [FrameworkProject]) -> [String] {
     let folders: [String] = projects.map { BuildFiles.shown($0.folder + "/.chalice") }
     let hidden: [String] = folders.flatMap { folder in BuildFiles.names(in: folder).map { "\(folder)/\($0)" } }
-      .filter(ProjectSearch.looksLikeTemplate)
+      .filter(ProjectTree.looksLikeTemplate)
     for file in hidden where candidate(file)?.hasErrors != false {
       NodeCommands.complain("warning: a template with errors is skipped; `tidegate dev \(ExternalCommand([file]))` shows them")
     }
@@ -142,7 +136,7 @@ struct ProjectSearch {
     -> [String]
   {
     var declaring: [String: Set<String>] = [:]
-    let files: [String] = ProjectSearch.templates(below: ".").files + more
+    let files: [String] = ProjectTree.templates(below: ".").files + more
     for each in candidates(files) where each.rank <= rankMax && !each.hasErrors {
       for resource in each.stack?.inventory.resources ?? [] {
         guard let name = DataResource(resource, stack: "")?.name, isNeeded(name, resource.type) else { continue }
@@ -161,7 +155,7 @@ struct ProjectSearch {
     guard served.flatMap(\.needs).contains(where: { !$0.hasPrefix("env:") && StackOffers.find($0, among: offers).isEmpty }) else {
       return files
     }
-    let outside: [String] = ProjectSearch.templates(below: "..").files.filter {
+    let outside: [String] = ProjectTree.templates(below: "..").files.filter {
       BuildFiles.shown(BuildFiles.absolute($0)).hasPrefix("/") && BuildFiles.text($0)?.contains("::Function") == false
     }
     let all: [Candidate] = served + candidates(outside).filter { $0.rank == 0 }
@@ -169,7 +163,7 @@ struct ProjectSearch {
   }
 
   private func choose(in folder: String) throws(FunctionError) -> [String] {
-    let (files, folders, isComplete) = ProjectSearch.templates(below: folder)
+    let (files, folders, isComplete) = ProjectTree.templates(below: folder)
     let wrapsChalice: Bool = files.contains { FrameworkProject(marker: $0, options: options)?.wrapsChalice == true }
     let infrastructure: [String] = files.contains(where: TemplateFile.isProgram) ? files.filter(hasOnlyInfrastructure) : []
     for file in infrastructure {
@@ -200,7 +194,7 @@ struct ProjectSearch {
       }
       roots = [api]
     }
-    if !offersTerraform, let file = TerraformModule.onlyAPI(among: TerraformModule.roots(among: folders)) {
+    for file in offersTerraform ? [] : TerraformModule.rootsWithAPI(among: folders).prefix(5) {
       NodeCommands.complain("warning: a Terraform project with an API is skipped; `\(command) \(ExternalCommand([file]))` uses it")
     }
     groups += roots.map { [$0] }
@@ -220,7 +214,7 @@ struct ProjectSearch {
     }
     if groups.count == 1, isComplete { return groups[0] }
     let limit: String =
-      isComplete ? "" : " (the search stops after \(ProjectSearch.foldersMax) folders or \(ProjectSearch.templatesMax) templates)"
+      isComplete ? "" : " (the search stops after \(ProjectTree.foldersMax) folders or \(ProjectTree.templatesMax) templates)"
     guard !groups.isEmpty else {
       let place: String = folder == "." ? "this folder" : folder
       let advice: String =
@@ -344,57 +338,5 @@ struct ProjectSearch {
 
   private static func mentionsFunctions(_ file: String) -> Bool {
     BuildFiles.name(file).hasPrefix("serverless.") || BuildFiles.text(file)?.contains("::Function") == true
-  }
-
-  /// The folders that may have the project's own files, nearest first, as prefixes of paths. Links are not followed.
-  static func folders(below root: String) -> (paths: [String], isComplete: Bool) {
-    var pending: ArraySlice<String> = [root == "." ? "" : root.hasSuffix("/") ? root : root + "/"]
-    var paths: [String] = []
-    while paths.count < foldersMax, let folder = pending.popFirst() {
-      let names: [String] = BuildFiles.names(in: folder + ".")
-      if !paths.isEmpty, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) {
-        // `python -m venv .` makes an environment of the project's own folder.
-        if names.contains("pyvenv.cfg"), ProjectOptions.conventionalFiles.map({ folder + $0 }).contains(where: BuildFiles.exists) {
-          paths.append(folder)
-        }
-        continue
-      }
-      paths.append(folder)
-      for name in names where !name.hasPrefix(".") && !skippedFolders.contains(name) {
-        var status: stat = stat()
-        if lstat(folder + name, &status) == 0, status.st_mode & S_IFMT == S_IFDIR { pending.append(folder + name + "/") }
-      }
-    }
-    return (paths, pending.isEmpty)
-  }
-
-  /// The files that look like templates, nearest first. A Compose file stands for everything below it.
-  private static func templates(below root: String) -> (files: [String], folders: [String], isComplete: Bool) {
-    let search: (paths: [String], isComplete: Bool) = folders(below: root)
-    var files: [String] = []
-    var composed: [String] = []
-    for folder in search.paths where files.count <= templatesMax && !composed.contains(where: folder.hasPrefix) {
-      let names: [String] = BuildFiles.names(in: folder + ".").filter { !$0.hasPrefix(".") }
-      if let compose = ProjectOptions.composeFiles.first(where: names.contains), folder != "", folder != "../" {
-        files.append(folder + compose)
-        composed.append(folder)
-        continue
-      }
-      files += FrameworkProject.markers.map { folder + $0.name }.filter(BuildFiles.exists)
-      let service: String? = ProjectOptions.serviceFiles.first { names.contains($0) && ProjectOptions.isProjectFile(folder + $0) }
-      files += names.filter { $0 == service || looksLikeTemplate(folder + $0) }.map { folder + $0 }
-    }
-    return (Array(files.prefix(templatesMax)), search.paths, search.isComplete && files.count <= templatesMax)
-  }
-
-  private static func looksLikeTemplate(_ file: String) -> Bool {
-    guard ["yaml", "yml", "json", "template", "cfn", "sam", "txt", ""].contains(URL(fileURLWithPath: file).pathExtension.lowercased()),
-      let bytes = try? NamedFile.read(file, bytesMax: fileBytesMax).get()
-    else { return false }
-    let data: Data = Data(bytes)
-    func has(_ text: String) -> Bool { data.range(of: Data(text.utf8)) != nil }
-    guard has("AWS::"), has("Resources"), !has("\0") else { return false }
-    // The output of `sam package` names its code by a hash.
-    return String(decoding: bytes, as: UTF8.self).range(of: #"CodeUri: s3://\S*[0-9a-f]{32}"#, options: .regularExpression) == nil
   }
 }

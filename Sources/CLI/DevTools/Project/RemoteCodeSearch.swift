@@ -23,7 +23,7 @@ struct RemoteCodeSearch {
     taken = Set(stack.definition.recipes.compactMap { each in each.code.map { BuildFiles.absolute($0.path) + each.handler } })
     template = BuildFiles.absolute(origin ?? stack.settings.template)
     let root: String = BuildFiles.shown(template) == template ? BuildFiles.parent(template) : BuildFiles.absolute(".")
-    folders = max(remoteCode.count, addresses.count) == 0 ? [] : ProjectSearch.folders(below: root).paths.map { String($0.dropLast()) }
+    folders = max(remoteCode.count, addresses.count) == 0 ? [] : ProjectTree.folders(below: root).paths.map { String($0.dropLast()) }
   }
 
   /// By logical id. Code that several folders could stand for is left out.

@@ -15,7 +15,7 @@ struct UnreadProjectAdvice {
       ("sst.json", "SST"),
       (".arc", "Architect"), ("claudia.json", "Claudia"), ("amplify/backend.ts", "Amplify"),
     ]
-    let files: [String] = BuildFiles.names(in: folder).prefix(ProjectSearch.foldersMax).flatMap { name in
+    let files: [String] = BuildFiles.names(in: folder).prefix(ProjectTree.foldersMax).flatMap { name in
       [name] + BuildFiles.names(in: "\(folder)/\(name)").map { "\(name)/\($0)" }
     }
     let near = tools.first { tool in files.contains { $0.hasSuffix(tool.ending) } }
@@ -49,7 +49,7 @@ struct UnreadProjectAdvice {
       ("flask", "a Flask application needs a tool that deploys it to Lambda; create its settings with `zappa init`"),
     ]
     let sources: [String] = files.filter { ["app.py", "requirements.txt", "Pipfile"].contains(BuildFiles.name($0)) }
-    let texts: [String] = sources.prefix(ProjectSearch.templatesMax).map { BuildFiles.text($0) ?? "" }
+    let texts: [String] = sources.prefix(ProjectTree.templatesMax).map { BuildFiles.text($0) ?? "" }
     guard let tool = tools.first(where: { tool in texts.contains { $0.contains(tool.sign) } }) else { return nil }
     let application: String? = zip(sources, texts).first { $0.hasSuffix("/app.py") && $1.contains(tool.sign) }?.0
     return tool.advice + (application.map { ", beside \(Shown.text(BuildFiles.shown(BuildFiles.absolute($0))))" } ?? "")
