@@ -212,6 +212,16 @@ class TerraformOmissions(TerraformCase):
         dev.wait_for("put its Go code into a folder")
         dev.wait_for("check the network or GOPROXY")
 
+    def test_code_that_a_pipeline_replaces_is_named_with_the_option_for_the_real_code(self) -> None:
+        archive = 'data "archive_file" "app" {\nsource_dir = "stub"\noutput_path = "app.zip"\n}\n'
+        files = FILES | {"app/main.tf": MODULE + archive, "app/stub/app.py": handler("'first'")}
+        dev = self.serve(files)
+        self.assert_body(dev, "first")
+        self.assertIn("--code App=FOLDER (perhaps src)", dev.process.output)
+        dev = self.serve(files, "--code=App=src")
+        self.assert_body(dev, "default")
+        self.assertNotIn("looks like a placeholder", dev.process.output)
+
     def test_a_failure_names_the_variable_without_a_value(self) -> None:
         route = 'variable "size" { default = 128 }\n' + OPEN_ROUTE.replace("NAME", "verb")
         cases = [('"size" {}', '"size" { type = bool }', "size"), ("var.size", "file(var.size)", "size"),

@@ -14,6 +14,8 @@ from properties import Resource, Values
 SUFFIXES: dict[str, tuple[str, ...]] = {"python": (".py",), "nodejs": (".js", ".mjs", ".cjs", ".ts", ".mts")}
 HANDLER: re.Pattern[str] = re.compile(
     r"(?m)^(?:def |(?:module\.)?exports\.|export (?:const|(?:async )?function) )(\w{0,40}[hH]andler)\b")
+PLACEHOLDER: str = r"(?i)placeholder|dummy|\bstub\b|hello from lambda"
+PLACEHOLDER_BYTES_MAX: int = 600
 
 
 def words(text: str) -> set[str]:
@@ -79,12 +81,14 @@ class Sources:
             return source
         return path
 
-    def code(self, function: Resource) -> Values:
+    def code(self, function: Resource, logical_id: str) -> Values:
         """The property Code, and Handler if the source has another name than the module that is built from it."""
         if "image_uri" in function.arguments:
             return {"Code": {"ImageUri": function["image_uri"]}}
         path = self.locate(function)
         names = self.handler_files(function)
+        for file in (path / name for name in names if self.is_placeholder(path / name)):
+            self.report_placeholder(function, logical_id, file)
         if not names or path.is_file() or any((path / name).is_file() for name in names):
             return {"Code": str(path)}
         self.project.inputs.add(str(path / names[0] if path.exists() else path))
@@ -109,6 +113,27 @@ class Sources:
         self.project.notices.append(f"warning: {function.place}: {problem}")
         # Without a path, the builder does not guess a source that `search` has rejected.
         return {"Code": {"S3Bucket": "absent", "S3Key": "absent"}}
+
+    def is_placeholder(self, file: Path) -> bool:
+        """Many projects let Terraform create a function with a stub, and deploy its code from a pipeline."""
+        if not file.is_file() or file.stat().st_size > PLACEHOLDER_BYTES_MAX:
+            return False
+        own_path = os.path.relpath(file, self.project.repository) if file.is_relative_to(self.project.repository) else ""
+        return mentions(file, PLACEHOLDER) or bool(re.search(PLACEHOLDER, own_path))
+
+    def report_placeholder(self, function: Resource, logical_id: str, stub: Path) -> None:
+        """Only the pipeline knows which source belongs to the function, so none is chosen."""
+        defines = rf"(?m)^(def |(module\.)?exports\.|export (const|(async )?function) )?{re.escape(export(function))}\b"
+        suffixes = SUFFIXES[function["runtime"][:6]]
+        sources = [file for file in self.project.files if file.stem == stub.stem and file.suffix in suffixes and mentions(file, defines)]
+        packages = {self.project.path(each["source_dir"]) for each in self.archives.values() if "source_dir" in each.arguments}
+        packages |= {self.project.path(each["source_file"]).parent for each in self.archives.values() if "source_file" in each.arguments}
+        folders = [file.parents[function["handler"].count("/")] for file in sources if not self.is_placeholder(file)]
+        wanted = words(function["name"])
+        unused = sorted(set(folders) - packages, key=lambda folder: (-len(words(shown(folder)) & wanted), folder))
+        if unused:
+            self.project.notices.append(f"warning: {function.address} runs code that looks like a placeholder; for its real code, pass "
+                                        f"--code {logical_id}=FOLDER (perhaps {' or '.join(map(shown, unused[:3]))})")
 
     def entry(self, function: Resource, package: Path) -> Path | None:
         """The only source that exports the handler and is named like the build's output."""

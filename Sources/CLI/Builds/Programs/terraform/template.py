@@ -233,7 +233,7 @@ class Template:
                 if not is_image and (absent := {"handler", "runtime"} - given.keys()):
                     raise ProjectError(f"{resource.place}: {resource.address} needs `{min(absent)}`")
                 folder = None if is_image else self.sources.project.setting("code." + name)
-                return {"Code": folder} if folder else self.sources.code(resource)
+                return {"Code": folder} if folder else self.sources.code(resource, name)
             case "lambda_layer_version":
                 return {"Content": str(self.sources.layer(resource))}
             case "lambda_permission" if "qualifier" in given:
