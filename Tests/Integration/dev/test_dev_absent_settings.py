@@ -15,6 +15,13 @@ class AbsentSettings(BuildCase):
         for warning in ("is taken from code/hello", "ssm:/seconds has no value", "without that layer"):
             self.assertIn(warning, dev.process.output)
 
+    def test_placeholders_in_the_names_of_functions_get_their_values(self) -> None:
+        events = {"Get": {"Type": "HttpApi", "Properties": {"Path": "/other", "Method": "get"}}}
+        stack = template(Hello=python(FunctionName="a-${Stage}"), Other=python(FunctionName="b-${{Stage}}", Events=events))
+        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER}, "--value=Stage=qa")
+        self.assertEqual([dev.get(path).status for path in ("/hello", "/other")], [200, 200], dev.process.output)
+        self.assertIn("b-qa", dev.process.output)
+
     def test_absent_files_serve_open_routes_and_open_no_others(self) -> None:
         def function(path: str, environment: object, **route: object) -> object:
             return {"handler": "index.handler", "environment": environment, "events": [{"http": {"method": "get", "path": path, **route}}]}

@@ -23,7 +23,7 @@ struct Placeholders {
   var replacesInText: Bool = true
 
   /// Delimiters that mean nothing to API Gateway.
-  private static let styles: [(String, String)] = [("<<", ">>"), ("{{", "}}"), ("#{", "}"), ("$(", ")")]
+  private static let styles: [(String, String)] = [("<<", ">>"), ("${{", "}}"), ("{{", "}}"), ("#{", "}"), ("$(", ")")]
   /// Delimiters that can be part of a real URL.
   private static let looseStyles: [(String, String)] = [("<", ">"), ("__", "__"), ("@", "@"), ("%", "%"), ("[", "]"), ("{", "}")]
   private static let reservedRoots: Set<String> = [

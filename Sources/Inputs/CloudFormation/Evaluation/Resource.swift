@@ -76,6 +76,10 @@ final class Resource {
       }
       value = Node(filled, at: origin)
     }
+    // Placeholders are filled in an integration's address, so the function must get the same name.
+    if name == "FunctionName", !expansion.inputs.isUploaded, let text = value.knownText, text.includes("${") {
+      value = Node(Placeholders(expansion: expansion).resolve(text, in: .inert, at: value.origin), at: value.origin)
+    }
     values[name] = value
     return value
   }
