@@ -24,6 +24,7 @@ enum BuildFileProperties {
     case "webpack.config.js": withFile(named: kind, holding: body, SourceProperties.checkWebpack)
     case "main.go": withFile(named: kind, holding: body, SourceProperties.checkGo)
     case "go.mod": withFile(named: kind, holding: body, checkGoModule)
+    case "package-lock.json": withFile(named: kind, holding: body, checkNodeLock)
     case "setup.py": withFile(named: kind, holding: body, SourceProperties.checkPython)
     case "requirements.txt": withFile(named: kind, holding: body, SourceProperties.checkRequirements)
     case "index.js": SourceProperties.checkNode(String(decoding: body, as: UTF8.self))
@@ -72,6 +73,12 @@ enum BuildFileProperties {
     try? BuildFiles.write(repaired, to: path)
     let again: String? = try? GoModule(of: program, context: context).repairedManifest()
     require(again == nil || again == BuildFiles.text(path), "a repaired go.mod needs another repair")
+  }
+
+  private static func checkNodeLock(_ path: String) {
+    for server in NodeLock(in: BuildFiles.parent(path), declared: nil)?.servers ?? [] {
+      require(server.count { $0 == "/" } <= 2 && !server.contains { $0 == "\"" }, "a server has a path, or text after its address")
+    }
   }
 
   private static func checkModules(_ pom: String) {
