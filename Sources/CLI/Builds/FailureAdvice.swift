@@ -40,6 +40,9 @@ public enum FailureAdvice {
     if ["No plugin found for prefix 'dependency'", "Could not transfer "].contains(where: error.contains) {
       return "Maven's repository may be out of reach; check the network and any mirror or proxy in ~/.m2/settings.xml, and start again"
     }
+    if error.contains("org.gradle.wrapper.Install") {
+      return "the wrapper cannot download Gradle; check the network and distributionUrl in gradle-wrapper.properties, and start again"
+    }
     if error.contains("/@v/"), error.contains("dial tcp") {
       return "Go cannot reach its module proxy; check the network or GOPROXY, and start again"
     }

@@ -42,4 +42,5 @@ class DefaultSettings(BuildCase):
         for options in (["--listen", "0.0.0.0:0"], ["--aws"]):
             self.assertIn("Chalice needs .chalice/config.json", self.failure({"app.py": CHALICE}, *options))
         self.assertIn("Chalice needs .chalice/config.json", self.failure({"a/app.py": CHALICE, "b/app.py": CHALICE}))
+        self.assertIn("create .chalice/config.json", command("build", folder=self.project({"app.py": CHALICE})).stderr)
         self.assertIn("`zappa init`", self.failure({"a.py": FLASK, "b.py": FLASK, "requirements.txt": "zappa"}))

@@ -129,12 +129,13 @@ class NodeClones(BuildCase):
 
     def test_a_failed_import_gets_the_step_for_its_cause(self) -> None:
         steps = {"listed": "package.json lists it", "tool": "move tool from devDependencies", "sdk": "could not be installed",
-                 "old": "Lambda has only @aws-sdk/* since nodejs18.x"}
+                 "old": "Lambda has only @aws-sdk/* since nodejs18.x", "partial": "node_modules is incomplete; delete"}
         dev = self.serve({
             "template.yaml": template(**{name: function("/" + name, Handler=name + ".handler") for name in steps}),
             "package.json": {"dependencies": {"words": "file:words"}, "devDependencies": {"tool": "file:words", "aws-sdk": "file:words"}},
             "src/listed.mjs": "import 'words';", "src/tool.js": "require('tool/part');", "src/old.js": "require('aws-sdk');",
-            "src/sdk.js": "require('@aws' + '-sdk/client-s3');"})
+            "src/sdk.js": "require('@aws' + '-sdk/client-s3');", "src/partial.js": "require('./node_modules/half');",
+            "src/node_modules/half/package.json": {"main": "lib/half.js"}})
         dev.wait_for("its local package words does not exist")
         for name, step in steps.items():
             dev.get("/" + name)

@@ -36,7 +36,10 @@ public struct BuildCommand {
   private func build() throws {
     let nearFolders: [String] = [""] + BuildFiles.names(in: ".").map { $0 + "/" }
     guard let file = template ?? ProjectOptions.conventionalFile ?? TerraformModule.roots(among: nearFolders).first else {
-      throw FunctionError("found no template in this folder; name one: `tidegate build path/to/template.yaml`")
+      let absent: String? = SampleFiles.absentMarkers(in: "").first ?? DefaultSettings(in: "")?.marker
+      let step: String =
+        absent.map { "create \($0), which only `dev` can do without" } ?? "name one: `tidegate build path/to/template.yaml`"
+      throw FunctionError("found no template in this folder; \(step)")
     }
     guard !TerraformModule.isSource(file) else {
       throw FunctionError(

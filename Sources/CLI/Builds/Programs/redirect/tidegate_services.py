@@ -1,6 +1,7 @@
 """Derives a next step from a response of the local AWS server."""
 import re
 import shlex
+import urllib.parse
 
 import tidegate_project as project
 from tidegate_inputs import kind_of, options, placeholders, settings, tagged, variable_step, variables
@@ -12,7 +13,7 @@ if TYPE_CHECKING:
 
 def obstacle_step(field: str) -> str:
     """For the header in which the local server repeats its warning, after the kind of obstacle."""
-    kind, _, text = field.partition(":")
+    kind, _, text = urllib.parse.unquote(field).partition(":")
     fact, _, step = text.partition("; ")
     names = [name for name, value in settings().items() if value and f" {value}," in fact] if kind == "misnamed" else []
     return tagged(kind, step + ("; set the name with " + options(names) if names else ""), fact)

@@ -333,7 +333,7 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
         if obstacle:
             warn(obstacle)
             # tidegate_services.py reads this, so that a hint agrees with the warning.
-            field = re.sub("[^ -~]", "?", f"{kind}:{obstacle[:2000]}").strip()
+            field = urllib.parse.quote(f"{kind}:{obstacle[:2000]}", errors="replace")
             heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", field.encode())]
         await send(heads.pop())
         await send(message)
