@@ -21,6 +21,7 @@ class AbsentSettings(BuildCase):
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER}, "--value=Stage=qa")
         self.assertEqual([dev.get(path).status for path in ("/hello", "/other")], [200, 200], dev.process.output)
         self.assertIn("b-qa", dev.process.output)
+        self.assertIn("use !Sub with a parameter", dev.process.output)
 
     def test_absent_files_serve_open_routes_and_open_no_others(self) -> None:
         def function(path: str, environment: object, **route: object) -> object:

@@ -142,12 +142,13 @@ class Programs(BuildCase):
         dev = self.serve({"serverless.js": "module.exports = " + json.dumps(service("root") | queue), "app.js": CODE,
                           "other/serverless.yml": service("other"), "tests/serverless.yml": service("fixture"),
                           "infra/main.tf": 'resource "aws_apigatewayv2_api" "a" {}',
+                          "code/serverless.ts": "export const handler = () => ({service: 'a', provider: 'b'});",
                           "part/serverless.ts": "import type {AWS} from '@serverless/typescript'; export default {}"})
         self.assert_body(dev, "root")
         self.assertIn("has an empty logical id", dev.process.output)
         self.assertIn("to serve it, run `tidegate dev other/serverless.yml`", dev.process.output)
         self.assertIn("to serve it, run `tidegate dev infra/main.tf`", dev.process.output)
-        self.assertNotRegex(dev.process.output, "(tests|part)/serverless")
+        self.assertNotRegex(dev.process.output, "(tests|part|code)/serverless")
 
     def test_a_failed_installation_is_named_instead_of_variables(self) -> None:
         source = "import merge from 'absent'; export default merge(process.env.OPTIONAL);"
@@ -230,7 +231,9 @@ class Obstacles(BuildCase):
             ("import './own'", {"package.json": {"scripts": {"setup": "cp local.ts own.ts"}}}, "`cp local.ts own.ts`"),
             ("import './own'", {"Makefile": "clean:\n\trm own.ts\nsetup: clean\n\tjq . all > $(ROOT)/own.ts\n"}, "`make setup` may"),
             ("import * as own from './own.json'; own.db.url.trim(); own.key", {}, "own.json with the keys db.url, key"),
-            ("import own from './own.json'; own.db.url", {"own.json": {}}, "own.db.url.* reads an object with url"),
+            ("import own from './own.json'; own.db.url", {"own.json": {}}, "give `own.db` a value"),
+            ("const own = require('./own'); const {a} = own; own['b-c']", {}, "`module.exports` has b-c, a"),
+            ("import './own'", {"Makefile": "own.ts:\n\tcat all > $@\n"}, "`make own.ts` may"),
             ("if (!process.env.IS_OFFLINE) throw 'no'", {}, "env:IS_OFFLINE=true"),
             ("import '@own/a'", {"tsconfig.json": {"extends": "./paths.json"}}, "extends ./paths.json, which does not exist"),
             ("import '@own/a'", {"tsconfig.json": {"compilerOptions": {"paths": {"@own/*": "src/*"}}}}, "in brackets"),

@@ -217,7 +217,7 @@ class TerraformOmissions(TerraformCase):
         files = FILES | {"app/main.tf": MODULE + archive, "app/stub/app.py": handler("'first'")}
         dev = self.serve(files)
         self.assert_body(dev, "first")
-        self.assertIn("--code App=FOLDER (perhaps src)", dev.process.output)
+        self.assertIn(f"--code App=FOLDER (perhaps {self.folder}/src)", dev.process.output)
         dev = self.serve(files, "--code=App=src")
         self.assert_body(dev, "default")
         self.assertNotIn("looks like a placeholder", dev.process.output)

@@ -53,7 +53,10 @@ public struct ServerlessProgram {
     }
 
     var sampleAdvice: String? {
-      sampledFile.map { "to start from the project's sample, run `\(ExternalCommand(["cp", BuildFiles.shown($1), BuildFiles.shown($0)]))`" }
+      guard let (absent, sample) = sampledFile else { return nil }
+      let copy: ExternalCommand = ExternalCommand(["cp", BuildFiles.shown(sample), BuildFiles.shown(absent)])
+      let hasComments: Bool = absent.hasSuffix(".json") && BuildFiles.text(sample)?.contains(" //") == true
+      return "to start from the project's sample, run `\(copy)`" + (hasComments ? " and remove its comments" : "")
     }
   }
 
@@ -84,7 +87,8 @@ public struct ServerlessProgram {
     guard let text = BuildFiles.text(file) else { return false }
     func has(_ pattern: String) -> Bool { text.range(of: pattern, options: .regularExpression) != nil }
     let exportsOnlyTypes: Bool = has("export (type|interface) ") && !has("export(?! (type|interface) )")
-    if exportsOnlyTypes { return false }
+    let exportsOnlyHandler: Bool = has(#"export (const|(async )?function) handler\b"#) && !has(#"export default|export ?=|exports ?="#)
+    if exportsOnlyTypes || exportsOnlyHandler { return false }
     if BuildFiles.name(file).hasPrefix("serverless-compose.") || has("@serverless/typescript|serverless/aws") { return true }
     // The configuration itself may be in another file.
     if has(#"(?i)(module\.exports ?=|export default|export ?\{) ?serverless_?config(uration)?\b"#) { return true }

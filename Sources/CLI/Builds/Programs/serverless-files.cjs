@@ -23,10 +23,10 @@ function attempt(action) {
 
 // The scripts of package.json and the Makefile's targets, each as its command and its text.
 function scripts() {
-  const targets = [...textOf('Makefile').matchAll(/^([\w-]+):.*((?:\r?\n(?:\t|if|else|endif).*)+)/gm)];
+  const targets = [...textOf('Makefile').matchAll(/^(\w[\w./-]*):.*((?:\r?\n(?:\t|if|else|endif).*)+)/gm)];
   return [
     ...Object.entries(manifestIn('.').scripts ?? {}).map(([name, text]) => [`npm run ${name}`, String(text)]),
-    ...targets.map(([, name, text]) => [`make ${name}`, text.trim().replace(/;?\s*\n\s*/g, '; ')]),
+    ...targets.map(([, name, text]) => [`make ${name}`, text.trim().replace(/;?\s*\n\s*/g, '; ').replaceAll('$@', name)]),
   ];
 }
 
@@ -49,6 +49,10 @@ function fileStep(file, content = '') {
 function keysOf(variable, source) {
   const uses = [...source.matchAll(/(?<![\w$./'"-])([\w$]{1,60})\??\.([\w$.?]{1,200})(\(?)/g)].filter((use) => use[1] === variable);
   const keys = uses.map(([, , chain, call]) => chain.replaceAll('?', '').split('.').slice(0, call ? -1 : undefined).join('.'));
+  for (const [, owner, key] of source.matchAll(/([\w$]{1,60})\[['"]([\w-]{1,60})['"]\]/g)) if (owner === variable) keys.push(key);
+  for (const [, names, owner] of source.matchAll(/\{([\w\s,$]{1,300})\} ?= ?([\w$]+)(?![\w$.])/g)) {
+    if (owner === variable) keys.push(...names.split(/[\s,]+/));
+  }
   return [...new Set(keys)].filter(Boolean).slice(0, 20).join(', ');
 }
 
@@ -56,10 +60,12 @@ function importStep(target, name, importer) {
   const file = stem(target) === target ? target + (existsSync(target) ? '/index' : '') + path.extname(importer) : target;
   const source = textOf(importer);
   const imports = [...source.matchAll(/\b(?:import|const) ([\w\s{},$*]{1,300}) (?:from |= require\()['"]([^'"]{1,300})/g)];
-  const clause = imports.find((match) => match[2] === name)?.[1].replace(/(?<!\*) as \w+/g, '').replace(/\s+/g, ' ');
+  const statement = imports.find((match) => match[2] === name);
+  const clause = statement?.[1].replace(/(?<!\*) as \w+|, type \w+/g, '').replace(/\s+/g, ' ');
   if (!clause) return fileStep(file);
   const keys = clause.startsWith('{') ? clause : keysOf(clause.replace('* as ', ''), source);
   if (file.endsWith('.json')) return fileStep(file, keys && ` with the keys ${keys}`);
+  if (statement[0].startsWith('const')) return fileStep(file, keys && ` whose \`module.exports\` has ${keys}`);
   if (/^[{*]/.test(clause)) return fileStep(file, keys && ` with the exports ${keys}`);
   return fileStep(file, ` with a default export for \`${clause}\`${keys && ` that has ${keys}`}`);
 }
@@ -69,8 +75,9 @@ function lineStep(place, error) {
   const [, file, line] = /^(.*):(\d+):\d+$/.exec(place);
   const code = textOf(file).split('\n')[line - 1]?.trim().slice(0, 160) ?? '';
   const key = /\(reading '(.*)'\)|destructure property '([^']*)'/.exec(error?.message)?.slice(1).find(Boolean);
-  if (key) return `give the settings that \`${code}\` reads an object with ${key}, or correct that line`;
-  return error instanceof TypeError || error instanceof ReferenceError ? `correct \`${code}\`` : 'meet the condition before that line';
+  const owner = key && code.match(/[\w$.]+/g)?.find((chain) => `${chain}.`.includes(`.${key}.`))?.split(`.${key}`)[0];
+  if (key) return `give ${owner ? `\`${owner}\`` : `what \`${code}\` reads`} a value in the settings that it comes from`;
+  return error instanceof TypeError || error instanceof ReferenceError ? `correct \`${code}\`` : 'correct what that message describes';
 }
 
 module.exports = { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stem };

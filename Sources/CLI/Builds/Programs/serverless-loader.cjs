@@ -43,7 +43,7 @@ for (const name of ['readFileSync', 'existsSync', 'readdirSync', 'readFile', 're
     warnings.add(`${shown(file)} does not exist, so ${shown(sample)} is used; for your own values, copy it to that name`);
     // A sample often explains its values in comments, which JSON does not allow.
     const isJSON = name === 'readFileSync' && file.endsWith('.json') && rest[0] === 'utf8';
-    return isJSON ? original(sample, 'utf8').replace(/^[ \t]*\/\/.*/gm, '') : original(sample, ...rest);
+    return isJSON ? original(sample, 'utf8').replace(/("(?:[^"\\\n]|\\.)*"?)|\/\/.*/g, '$1') : original(sample, ...rest);
   };
 }
 
@@ -342,7 +342,7 @@ function describe(error) {
   const hasOtherCause = error?.absentPackage || error instanceof ReferenceError || isInvalidJSON;
   if (lacksStage && !hasOtherCause) parts.push('if it needs a stage on the command line, add --parameter stage=NAME');
   const hasStep = parts.length > 1 || String(error?.message).includes('; ') || unsetVariables((name) => !environment[name]).length > 0;
-  if (place && !hasStep) parts.push(error.place ? 'correct that line' : lineStep(place, error));
+  if (!hasStep) parts.push(place && !error.place ? lineStep(place, error) : 'correct what that message describes');
   return [...parts, ...warnings].join('; ');
 }
 

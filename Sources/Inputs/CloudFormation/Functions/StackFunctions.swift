@@ -30,6 +30,9 @@ enum StackFunctions {
       let (resource, name): (Resource, String) = (reader.resource, reader.definition.name)
       warnWithoutVersions(of: "DeploymentPreference", in: resource)
       checkAliasName("AutoPublishAlias", in: resource)
+      if resource.properties["FunctionName"].string?.includes("${") == true {
+        resource.warn("CloudFormation does not fill in the placeholder in its FunctionName; use !Sub with a parameter before you deploy")
+      }
       if let given = resource["FunctionName"].knownText, given != resource.functionName {
         let message: String = "the FunctionName \(Shown.text(given)) may have only letters, digits, _ and -; rename it"
         expansion.besideRoutes(if: true) { resource.fail(at: resource["FunctionName"], message) }

@@ -55,7 +55,7 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
         return f"because the local server has no such parameter, create it with --setup {shlex.quote(command)}"
     if operation == "GetSecretValue":
         command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
-        return f"because the value comes from a local secret, store the real one with --setup {shlex.quote(command)}"
+        return f"because the value comes from a local secret, store the real one, with each key that the code reads, using --setup {shlex.quote(command)}"
     lists = [each for each in result.values() if isinstance(each, list)]
     if operation.startswith("List") and lists and not any(lists):
         step = project.creation_step(client.meta.service_model, operation, request)

@@ -251,8 +251,9 @@ def absent_resource(host: str, path: str, target: bytes, request: bytes, respons
     key = tables.key_options(name) if kind == "table" else ""
     command = "aws " + CREATIONS[kind].format(shlex.quote(name), key or tables.called_options(name, {"KEY": "S"}))
     if kind in ("queue", "topic") and name.endswith(".fifo"):
-        command += f" --attributes Fifo{kind.title()}=true"
+        command += f" --attributes Fifo{kind.title()}=true,ContentBasedDeduplication=true"
     step = f"create it with --setup {shlex.quote(command)}"
+    step += ", with JSON as the value if the code parses it" if kind == "secret" else ""
     if kind == "table" and not key:
         step += ("; that key is incomplete: replace KEY, write N for a number's type, and for a sort key add "
                  "AttributeName=SORT,KeyType=RANGE to the schema and AttributeName=SORT,AttributeType=S to the definitions")

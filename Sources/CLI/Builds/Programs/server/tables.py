@@ -314,9 +314,11 @@ def remember_index(table: str, request: Request) -> None:
 
 
 def key_candidates(body: bytes) -> str:
-    """The end of a step, with the attributes of a written item that can be a key, and their types."""
+    """The end of a step, with the attributes of a call's item or key that can be a key, and their types."""
     with contextlib.suppress(LookupError, TypeError, ValueError, AttributeError):
-        types = {name: min(value) for name, value in json.loads(body)["Item"].items() if re.fullmatch(r"[\w.#-]{1,60}", name)}
+        request = json.loads(body)
+        sent = request.get("Item") or request["Key"]
+        types = {name: min(value) for name, value in sent.items() if re.fullmatch(r"[\w.#-]{1,60}", name)}
         if candidates := [f"{name} ({kind})" for name, kind in types.items() if kind in ("S", "N", "B")]:
             return "; the item's attributes include " + ", ".join(candidates[:CANDIDATES_MAX])
     return ""

@@ -128,12 +128,13 @@ class Sources:
         sources = [file for file in self.project.files if file.stem == stub.stem and file.suffix in suffixes and mentions(file, defines)]
         packages = {self.project.path(each["source_dir"]) for each in self.archives.values() if "source_dir" in each.arguments}
         packages |= {self.project.path(each["source_file"]).parent for each in self.archives.values() if "source_file" in each.arguments}
-        folders = [file.parents[function["handler"].count("/")] for file in sources if not self.is_placeholder(file)]
-        wanted = words(function["name"])
-        unused = sorted(set(folders) - packages, key=lambda folder: (-len(words(shown(folder)) & wanted), folder))
-        if unused:
+        folders = {file.parents[function["handler"].count("/")] for file in sources if file != stub} - packages
+        likeness = {folder: len(words(os.path.relpath(folder, self.project.repository)) & words(function["name"])) for folder in folders}
+        # The paths are absolute, because this text is cached for runs from any folder.
+        nearest = sorted(str(folder) for folder in folders if likeness[folder] == max(likeness.values()))
+        if nearest:
             self.project.notices.append(f"warning: {function.address} runs code that looks like a placeholder; for its real code, pass "
-                                        f"--code {logical_id}=FOLDER (perhaps {' or '.join(map(shown, unused[:3]))})")
+                                        f"--code {logical_id}=FOLDER (perhaps {' or '.join(nearest[:3])})")
 
     def entry(self, function: Resource, package: Path) -> Path | None:
         """The only source that exports the handler and is named like the build's output."""
