@@ -338,9 +338,11 @@ class Services(BuildCase):
 
     def test_only_dev_leaves_out_a_variable_whose_reference_is_undefined(self) -> None:
         program = f"const all = {configuration(repr('word'))};\nall.functions.app.environment = {{TOPIC: {{Ref: process.env.TOPIC_ID}}}};"
+        program += "all.functions.app.events.push({sns: process.env.TOPIC_ID});"
         dev = self.serve({"serverless.js": program + "module.exports = all", "app.js": CODE})
         self.assert_body(dev, "word")
         self.assertRegex(dev.process.output, "run without TOPIC, because its Ref is undefined; .*: TOPIC_ID")
+        self.assertRegex(dev.process.output, "`sns` event of app is skipped, because it is undefined; .*: TOPIC_ID")
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
     def test_services_read_the_dotenv_file_beside_the_compose_file_first(self) -> None:
@@ -350,6 +352,13 @@ class Services(BuildCase):
                           ".env": "CODE=code\nTOP=top\nBOTH=root\nGIVEN=root", "shop/.env": "BOTH=own\nOWN=own",
                           "shop/serverless.ts": "export default " + configuration(word)})
         self.assert_body(dev, "code top root own shell")
+
+    def test_a_variable_from_a_program_warns_of_its_sample_and_of_empty_values(self) -> None:
+        program = "require('dotenv').config(); exports.word = 'a' + process.env.TOKEN.trim();"
+        dev = self.serve({"serverless.yml": service("${file(own.js):word}"), "own.js": program, ".example.env": "TOKEN=", "app.js": CODE})
+        self.assert_body(dev, "a")
+        self.assertIn(".example.env is used", dev.process.output)
+        self.assertIn("these variables are empty: TOKEN", dev.process.output)
 
     def test_dotenv_files_have_references_defaults_and_escapes(self) -> None:
         forms = {"=$LATER/v1": "db/v1", "=${NO:-${NONE:-$LATER}}!": "db!", r"=pa\$word": "pa$word", "='$LATER'": "db", "=5$ ${": "5$ ${",

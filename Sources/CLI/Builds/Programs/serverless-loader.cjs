@@ -288,6 +288,23 @@ function checkService(result) {
   const step = 'unless that is intended, check that each import matches its export, default or named';
   if (lost.length) warnings.add(`these functions are undefined: ${lost.join(', ')}; ${step}`);
   for (const owner of [result.provider, ...Object.values(result.functions ?? {})]) omitUndefinedReferences(owner?.environment);
+  if (environment.TIDEGATE_DEVELOPMENT) for (const name of names) omitUndefinedEvents(name, result.functions[name]);
+}
+
+function variableStep() {
+  const unset = unsetVariables((each) => environment[each] === undefined).slice(0, 20).join(', ');
+  return unset ? `pass --value env:NAME=VALUE for the one of these that it reads: ${unset}` : 'give it a value';
+}
+
+// JSON would turn `{ sns: undefined }` into an empty map. A route is kept, because another route could answer in its place.
+function omitUndefinedEvents(name, settings) {
+  if (!Array.isArray(settings?.events)) return;
+  settings.events = settings.events.filter((event) => {
+    const [type, ...others] = Object.keys(event ?? {});
+    if (!type || others.length || event[type] !== undefined || /^(http|websocket)/.test(type)) return true;
+    warnings.add(`the \`${type}\` event of ${name} is skipped, because it is undefined; ${variableStep()}`);
+    return false;
+  });
 }
 
 // JSON omits a variable that is undefined, but would turn `{ Ref: undefined }` into an empty map.
@@ -296,9 +313,7 @@ function omitUndefinedReferences(values) {
     const [key, ...others] = Object.keys(value ?? {});
     if (others.length || !/^(Ref$|Fn::)/.test(key) || value[key] !== undefined || !environment.TIDEGATE_DEVELOPMENT) continue;
     values[name] = undefined;
-    const unset = unsetVariables((each) => environment[each] === undefined).slice(0, 20).join(', ');
-    const step = unset ? `pass --value env:NAME=VALUE for the one of these that it reads: ${unset}` : 'give it a value';
-    warnings.add(`functions run without ${name}, because its ${key} is undefined; ${step}`);
+    warnings.add(`functions run without ${name}, because its ${key} is undefined; ${variableStep()}`);
   }
 }
 
@@ -350,6 +365,8 @@ function describe(error) {
 function finish(failure, needsPackages = false) {
   // A copied sample of `.env` often has empty values.
   const unset = unsetVariables((name) => (failure ? !environment[name] : environment[name] === undefined));
+  const empty = failure || Object.keys(samples).length === 0 ? [] : unsetVariables((name) => environment[name] === '');
+  if (empty.length) warnings.add(`these variables are empty: ${empty.slice(0, 20).join(', ')}; set one with --value env:NAME=VALUE`);
   const report = {
     files: [...files], variables: [...variables], unset, absent: [...absent], warnings: [...warnings], failure, needsPackages,
   };

@@ -115,6 +115,7 @@ final class ProjectStacks {
       }
       if stacks[index].settings != stack.settings { try stacks[index].expand() }
     }
+    warnings += context.notices.map { String($0.trimmingPrefix("warning: ")) }
     programFiles = context.watchedPaths
   }
 
