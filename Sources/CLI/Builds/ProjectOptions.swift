@@ -63,11 +63,12 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
     return keys.contains { !BuildFiles.exists(".serverless/" + BuildFiles.name(String($0))) }
   }
 
-  /// Whether a template beside a framework's project has only data resources, or is saved output of the CDK without its assets.
+  /// Whether a template beside a framework's project has only data resources, or is saved output of the CDK that cannot be served.
   private static func onlyAccompaniesFramework(_ path: String) -> Bool {
     guard path.hasPrefix("template.") || path == "cdk.out", FrameworkProject.markers.contains(where: { BuildFiles.exists($0.name) }) else {
       return false
     }
+    if path == "cdk.out", (try? TemplateFile.locate(path)) == nil { return true }
     var isServable: Bool = false
     for file in (try? TemplateFile.all(at: path)) ?? [] {
       guard let resources = try? BuildFiles.document(file)[at: "Resources"].members else { return false }

@@ -31,12 +31,20 @@ class DefaultSettings(BuildCase):
         self.use_any_installer()
         wheel(self.wheels, "aws_cdk", "2.0", code="def App(): raise ValueError('it was run')")
         files = {"app.py": "import aws_cdk\naws_cdk.App()", "requirements.txt": "aws_cdk"}
-        self.assertIn("failed: ValueError: it was run", self.failure(files))
+        self.assertRegex(self.failure(files), "tidegate: cdk.json: .* failed: ValueError: it was run")
+
+    def test_a_cdk_application_gets_its_sample_of_context_in_place_of_ambiguous_output(self) -> None:
+        saved = template(Api={"Type": "AWS::ApiGateway::RestApi"})
+        files = {"cdk.json": {"app": "node app.js"}, "app.js": "console.error(process.env.CDK_CONTEXT_JSON); process.exit(1)",
+                 "cdk.context.json.example": {"sender": "a@example.com"},
+                 "cdk.out/A.template.json": saved, "cdk.out/B.template.json": saved}
+        self.assertIn('"sender":"a@example.com"', self.failure(files))
+        self.assertNotIn("a@example.com", self.failure(files, "--listen", "0.0.0.0:0"))
 
     @full_only
     def test_zappa_runs_the_flask_application(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
-        self.assert_body(self.serve({"shop.py": FLASK, "requirements.txt": "flask\nzappa"}), "served", "/dev/a")
+        self.assert_body(self.serve({"shop/__init__.py": FLASK, "requirements.txt": "flask\nzappa"}), "served", "/dev/a")
 
     def test_nothing_is_assumed_for_other_clients_for_aws_or_among_several_applications(self) -> None:
         for options in (["--listen", "0.0.0.0:0"], ["--aws"]):

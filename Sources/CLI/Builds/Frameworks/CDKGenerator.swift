@@ -80,7 +80,7 @@ struct CDKGenerator {
         return result
       } catch  where tools.lastFailure?.absentModule == nil {
         if tools.lastFailure?.exception?.contains("got an unexpected keyword argument") == true { throw error }
-        let documented: [(String, String)] = documentedContext(in: tools.context)
+        let documented: [(String, String)] = documentedContext(in: tools.context) + sampledContext
         let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
         var added: [String: String] = [:]
         var variables: [String: String] = [:]
@@ -118,6 +118,12 @@ struct CDKGenerator {
       if code.contains("\"\(pair[0])\""), tools.environment[pair[0]] == nil, values[pair[0]] == nil { values[pair[0]] = pair[1] }
     }
     return values
+  }
+
+  /// The texts in the sample of an absent `cdk.context.json`.
+  private var sampledContext: [(String, String)] {
+    guard project.takesSamples, let sample = SampleFiles.sample(of: project.folder + "/cdk.context.json") else { return [] }
+    return ((try? BuildFiles.document(sample))?.members ?? []).compactMap { member in member.value.stringValue.map { (member.name, $0) } }
   }
 
   /// What the project passes to `cdk --context`. Of several values, only one for development is taken.

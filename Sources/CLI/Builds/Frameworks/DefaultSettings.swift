@@ -46,9 +46,11 @@ public struct DefaultSettings {
     if let module = capture(#"DJANGO_SETTINGS_MODULE["'], *["']([\w.]+)["']"#, in: prefix + "manage.py") {
       return JSONMember("django_settings", .string(module))
     }
-    let modules: [String] = BuildFiles.names(in: prefix + ".").filter { $0.hasSuffix(".py") && !$0.hasPrefix("test") }
-    let applications: [String] = modules.compactMap { file in
-      capture(#"^(\w+) *= *(?:flask\.)?Flask\("#, in: prefix + file).map { "\(file.dropLast(".py".count)).\($0)" }
+    let applications: [String] = BuildFiles.names(in: prefix + ".").filter { !$0.hasPrefix("test") }.compactMap { name in
+      let isModule: Bool = name.hasSuffix(".py")
+      let variable: String? = capture(
+        #"^(\w+) *= *(?:(?:flask\.)?Flask|create_app)\("#, in: prefix + name + (isModule ? "" : "/__init__.py"))
+      return variable.map { "\(isModule ? name.dropLast(".py".count) : name[...]).\($0)" }
     }
     return applications.count == 1 ? JSONMember("app_function", .string(applications[0])) : nil
   }

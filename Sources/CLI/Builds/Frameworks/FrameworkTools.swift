@@ -68,7 +68,8 @@ struct FrameworkTools {
       let subject: String = title == nil ? "`\(command)`" : "its tool"
       let cause: String = failure.exception ?? failure.demand ?? "\(error)"
       let steps: String = failure.nextSteps(environment: environment, settings: BuildFiles.text(project.file) ?? "")
-      throw FunctionError("\(BuildFiles.shown(project.file)): \(subject) failed: \(cause); \(steps)")
+      let settings: String = project.file.hasPrefix(context.cache.folder + "/") ? project.marker : project.file
+      throw FunctionError("\(BuildFiles.shown(settings)): \(subject) failed: \(cause); \(steps)")
     }
   }
 
