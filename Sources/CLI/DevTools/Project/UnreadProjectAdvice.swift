@@ -13,7 +13,7 @@ struct UnreadProjectAdvice {
     let tools: [(ending: String, name: String)] = [
       (".tf", "Terraform"), ("cdktf.json", "CDKTF"), (".tf.json", "Terraform"), ("Pulumi.yaml", "Pulumi"), ("sst.config.ts", "SST"),
       ("sst.json", "SST"),
-      (".arc", "Architect"), ("claudia.json", "Claudia"), ("amplify/backend.ts", "Amplify"),
+      ("s-project.json", "Serverless 0.5"), (".arc", "Architect"), ("claudia.json", "Claudia"), ("amplify/backend.ts", "Amplify"),
     ]
     let files: [String] = BuildFiles.names(in: folder).prefix(ProjectTree.foldersMax).flatMap { name in
       [name] + BuildFiles.names(in: "\(folder)/\(name)").map { "\(name)/\($0)" }

@@ -151,9 +151,11 @@ final class PropertyAudit {
       section.isClosed || isNamedLikeOne && !ProtectionSigns.isOff(value) || hidesProtection(Node(.map([(name, value)])))
     guard isError || !section.isSkipped else { return [] }
     let home: String? = section.names.first { table.sections["\(path).\($0)"]?.properties[name] != nil }
+    let choices: String = section.isClosed && section.names.count <= 12 ? " (known: \(section.names.sorted().joined(separator: ", ")))" : ""
+    let correction: String = isError ? "; correct or remove it" + choices : ""
     let hint: String =
       home.map { "; move it under \($0)" } ?? near.map { "; did you mean \($0)?" }
-      ?? (path == "Resource" || path == "Event" ? "; properties belong under Properties" : isError ? "; correct or remove it" : "")
+      ?? (path == "Resource" || path == "Event" ? "; properties belong under Properties" : correction)
     // SAM ignores a misspelled cache time too, and the authorizer still runs.
     if isError, path.includes("Auth.Authorizers"), value.integer != nil, name.includes("Ttl") || name.hasPrefix("Reauthorize") {
       expansion.besideRoutes(if: true) { _ = reject(name, value, "is not a known property; write Identity.ReauthorizeEvery") }

@@ -144,15 +144,17 @@ final class ServerlessREST {
       "RequestParameters": Node(
         members: integration.parameters.map { ("method." + $0.name, $0.value.isMap ? $0.value["required"].or("true") : $0.value) }),
     ]
-    doubts += http["request"]["parameters"].unresolved + addValidation(http["request"], to: &properties, id: id)
+    let route: String = Shown.text("\(method) \(http["path"].text ?? "")")
+    doubts += http["request"]["parameters"].unresolved + addValidation(http["request"], to: &properties, id: id, route: route)
     doubts += addAuthorizer(http["authorizer"], to: &properties)
     service.add(id, "ApiGateway::Method", at: http, doubts: doubts, properties)
   }
 
-  private func addValidation(_ request: Node, to method: inout Node, id: String) -> [String] {
+  private func addValidation(_ request: Node, to method: inout Node, id: String, route: String) -> [String] {
     let schemas: Node = request["schemas"].or(request["schema"])
     if schemas["type"].knownText == "object", gateway["request"]["schemas"]["object"].isNull {
-      return [service.expansion.mistake(at: schemas.origin, "the request's schema has no content type; put it under `application/json`")]
+      let message: String = "the request's schema has no content type; put it under `application/json` in the event for \(route)"
+      return [service.expansion.mistake(at: schemas.origin, message)]
     }
     for (type, given) in schemas.members {
       let shared: Node = gateway["request"]["schemas"][given.text ?? ""]

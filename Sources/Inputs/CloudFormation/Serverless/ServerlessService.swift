@@ -176,7 +176,9 @@ final class ServerlessService {
     list.items.compactMap { entry in
       let route: Node.Member? = entry.members.first { ["http", "httpApi", "websocket"].contains($0.name) }
       guard let (type, value) = route ?? entry.members.first ?? entry.knownText.map({ ($0, entry) }) else {
-        if !entry.isNull { reject(entry, "an event must be a map, such as `httpApi: GET /orders`") }
+        if !entry.isNull {
+          reject(entry, "an event must be a map, such as `httpApi: GET /orders`; correct those of \(Shown.text(function))")
+        }
         return nil
       }
       let others: Node = Node(.map(entry.members.filter { $0.name != type }))

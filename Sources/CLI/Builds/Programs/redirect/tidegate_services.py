@@ -4,7 +4,7 @@ import shlex
 import urllib.parse
 
 import tidegate_project as project
-from tidegate_inputs import kind_of, options, placeholders, settings, tagged, variable_step, variables
+from tidegate_inputs import event_fields, kind_of, options, placeholders, settings, tagged, variable_step, variables
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -37,6 +37,9 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
         if operation == "DescribeTable":
             return ""
         null = re.search(r"[Kk]ey (\S+) [Ee]xpected: \w [Aa]ctual: NULL", str(result["Error"]))
+        identity = (event_fields.get("requestContext") or {}).get("identity") or {}
+        if null and identity.get("accessKey") and not identity.get("cognitoIdentityId"):
+            return f"because the key {null[1]} is None, sign with `--user cognito:test` if it is the cognitoIdentityId, or else set it"
         if null:
             return f"because the key {null[1]} is None, send its value in the request, or set it in the code"
         return project.key_step(client.describe_table(TableName=request["TableName"])["Table"])
@@ -55,7 +58,7 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
         return f"because the local server has no such parameter, create it with --setup {shlex.quote(command)}"
     if operation == "GetSecretValue":
         command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
-        return f"because the value comes from a local secret, store the real one, with each key that the code reads, using --setup {shlex.quote(command)}"
+        return f"because the value comes from a local secret, store one with the keys that it needs, using --setup {shlex.quote(command)}"
     lists = [each for each in result.values() if isinstance(each, list)]
     if operation.startswith("List") and lists and not any(lists):
         step = project.creation_step(client.meta.service_model, operation, request)

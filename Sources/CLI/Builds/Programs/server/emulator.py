@@ -325,6 +325,7 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
         elif imitated := re.search(IMITATED, fields.get(b"authorization", b"")):
             kind = imitated[1].decode()
             obstacle = f"the local AWS server only imitates {kind} with empty or made-up results; pass --aws to call AWS"
+            obstacle += ", where the project's own resources must be deployed too"
         elif (status in (400, 404) or fields.get(b"x-amz-target") == b"AmazonSSM.GetParameters") and not is_own:
             kind, obstacle = absent_resource(host, scope["path"], fields.get(b"x-amz-target", b""), request, message.get("body", b""))
             # A REST API often maps every response of a service to 200.

@@ -364,7 +364,8 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
         is_undeclared = ":" not in table and table not in dynamodb._tables and not SETTINGS.get("declares_tables")
         if is_undeclared and (keys := keys_in_code(table)):
             if empty is not None:
-                warn(f"no template creates the table {table}; it is read as empty until the code writes to it")
+                warn(f"no template creates the table {table}; it is read as empty until the code writes to it; "
+                     "to load data with --setup, create it there first")
                 return dynamodb.json_response(empty)
             create(table, request.get("Item") or request.get("Key") or {}, keys)
         return action(request)
