@@ -4,6 +4,7 @@ import pathlib
 import random
 import re
 import runpy
+import subprocess
 import tempfile
 import unittest
 
@@ -39,6 +40,24 @@ class TableDefinitions(unittest.TestCase):
                 offset = generator.randrange(len(text))
                 (self.folder / name).write_text(text[:offset] + generator.choice(pieces) + text[offset + generator.randrange(3):], "utf-8")
             self.assertIn(("notes", {"KeySchema": KEYS}, "valid.json"), list(self.find(self.folder)))
+
+
+class AbsentSettings(unittest.TestCase):
+    def test_fuzzed_text_hides_neither_a_key_nor_the_target_that_writes_the_file(self) -> None:
+        generator = random.Random(1)
+        pieces = [*"\"'{}[](),.?:;$@>*=\n\t é", "import ", "const ", " from ", "own", "require(", "\r\n", "a" * 400]
+        texts = ["".join(generator.choices(pieces, k=generator.randrange(40))) for _ in range(20_000 if FULL else 200)]
+        program = """const fs = require('fs');
+            for (const text of JSON.parse(fs.readFileSync(0))) {
+              fs.writeFileSync('Makefile', `${text}\\nsetup:\\n\\tcat all > own.json\\n`);
+              fs.writeFileSync('a.ts', `import own from './own.json'; own.key;\\n${text}`);
+              console.log(JSON.stringify(require(process.argv[1]).importStep(process.cwd() + '/own.json', './own.json', 'a.ts')));
+            }"""
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        done = subprocess.run(["node", "-e", program, PROGRAMS / "serverless-files.cjs"], input=json.dumps(texts), cwd=folder, text=True,
+                              capture_output=True, check=True)
+        for text, step in zip(texts, done.stdout.splitlines(), strict=True):
+            self.assertRegex(step, "with the keys key.*`make setup`", text)
 
 
 class PoetryRanges(unittest.TestCase):
