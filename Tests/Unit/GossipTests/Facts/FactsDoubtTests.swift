@@ -57,6 +57,13 @@ import Testing
     #expect(world.run(100 * FactsSimulation.ms) { world.nodes[0].facts!.digest(now: world.time(0)).log.isSettled })
   }
 
+  @Test func theHighestNumberIsReportedIfALowerOneArrivesLate() {
+    let world = settled(2, seed: 5)
+    doubt(world, 0, 2)
+    doubt(world, 0, 1)
+    #expect(world.run(FactsSimulation.second) { world.nodes[0].undoubted == [2] })
+  }
+
   @Test func aSecondDoubtBeginsAnew() {
     let world = settled(3, seed: 4)
     world.nodes[1].isFrozen = true

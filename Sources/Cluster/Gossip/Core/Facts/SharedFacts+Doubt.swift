@@ -18,7 +18,8 @@ struct Doubt: Sendable {
 extension SharedFacts {
   /// What the log protects is in doubt from now on; a doubt that is under way begins anew. `undoubted` says that it is over.
   public mutating func doubt(_ number: UInt64, now: FactTime) -> [FactEffect] {
-    doubt = Doubt(number: number, askAt: now.monotonic)
+    // Several threads notice a pause, so their numbers can arrive in any order. The cache resumes only for the highest.
+    doubt = Doubt(number: max(number, doubt?.number ?? 0), askAt: now.monotonic)
     // What was asked before may never be answered.
     exchanging = nil
     return tick(now: now)
