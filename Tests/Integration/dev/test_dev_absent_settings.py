@@ -1,6 +1,6 @@
 """`tidegate dev` serves a clone without its author's settings and file system, or names what to supply."""
 from support.registries import BuildCase, wheel
-from support.serverless import template
+from support.serverless import command, template, write
 from test_build import python
 from test_dev_obstacles import HANDLER, service
 
@@ -21,6 +21,8 @@ class AbsentSettings(BuildCase):
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER}, "--value=Stage=qa")
         self.assertEqual([dev.get(path).status for path in ("/hello", "/other")], [200, 200], dev.process.output)
         self.assertIn("b-qa", dev.process.output)
+        write(self.folder, {"template.yaml": template(Hello=python(FunctionName={"Fn::Sub": "a-${Stgae}"}))})
+        self.assertRegex(command("import", "template.yaml", folder=self.folder).stdout, "its FunctionName is not used: .*Stgae")
         self.assertIn("use !Sub with a parameter", dev.process.output)
 
     def test_absent_files_serve_open_routes_and_open_no_others(self) -> None:

@@ -25,6 +25,8 @@ enum StackFunctions {
     let routed: Set<String> = mentions.isEmpty ? Set(readers.map(\.definition.name)) : neededNames(readers, mentions, variables)
     let needed: Set<String> = routed.union(neededNames(readers, [], triggered))
     var owners: [String: String] = [:]
+    // One parameter is often in every function's name, and gets one warning.
+    var unknownInNames: Set<String> = []
     var functions: [StackDefinition.Function] = []
     for reader in readers {
       let (resource, name): (Resource, String) = (reader.resource, reader.definition.name)
@@ -32,6 +34,10 @@ enum StackFunctions {
       checkAliasName("AutoPublishAlias", in: resource)
       if resource.properties["FunctionName"].string?.includes("${") == true {
         resource.warn("CloudFormation does not fill in the placeholder in its FunctionName; use !Sub with a parameter before you deploy")
+      }
+      if let unknown = resource["FunctionName"].unresolved.first, unknownInNames.insert(unknown).inserted {
+        let cause: String = expansion.explanationWithoutAdvice(of: unknown)
+        resource.warn(at: resource.properties["FunctionName"], "its FunctionName is not used: \(cause)")
       }
       if let given = resource["FunctionName"].knownText, given != resource.functionName {
         let message: String = "the FunctionName \(Shown.text(given)) may have only letters, digits, _ and -; rename it"
