@@ -29,6 +29,15 @@ class NodeClones(BuildCase):
         self.assert_body(dev, "word", "/lazy")
         self.assert_body(dev, "name.js", "/tool")
 
+    def test_the_step_for_a_refused_version_of_node_works(self) -> None:
+        folder = self.project({
+            "template.yaml": template(Hello=function(CodeUri=".")), "index.js": returning("plain"), ".npmrc": "engine-strict=true",
+            "package.json": {"engines": {"node": "1.x"}, "dependencies": {"words": "file:words"}},
+            "words/package.json": {"name": "words", "version": "1.0.0"}})
+        self.assertIn("npm_config_engine_strict=false", command("build", folder=folder, environment=self.environment).stderr)
+        done = command("build", folder=folder, environment={**self.environment, "npm_config_engine_strict": "false"})
+        self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_source_replaces_absent_build_output_only_under_dev(self) -> None:
         dev = self.serve({
             "template.yaml": template(

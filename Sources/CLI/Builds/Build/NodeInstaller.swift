@@ -55,6 +55,11 @@ struct NodeInstaller {
         try BuildFiles.copy(URL(fileURLWithPath: file).resolvingSymlinksInPath().path, to: target + file.dropFirst(root.count))
       }
       do { try runTool(in: target, withDevelopment: withDevelopment) } catch {
+        if "\(error)".contains("code EBADENGINE") {
+          throw FunctionError(
+            "npm's engine-strict setting refuses this Node.js or npm; "
+              + "put the required version on PATH, or start again with npm_config_engine_strict=false")
+        }
         guard let absent = locals.first(where: { !BuildFiles.exists($0) && "\(error)".contains($0) }) else { throw error }
         throw FunctionError("its local package \(Shown.text(BuildFiles.shown(absent))) does not exist; build it, or correct that path")
       }

@@ -336,6 +336,10 @@ struct PythonRequirements {
         let index: Int? = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).firstIndex(of: written)
         let place: String = BuildFiles.shown(path) + (path.hasSuffix(".txt") ? index.map { ":\($0 + 1)" } ?? "" : "")
         let problem: String = "\(place): `\(Shown.text(line))` is not a requirement"
+        // Such a file has a mistake on every line.
+        if line.hasPrefix("Package Version") {
+          throw FunctionError("\(place) is the heading of `pip list`; remove its two lines, and write each package as NAME==VERSION")
+        }
         let step: String = "write NAME or NAME==VERSION"
         mistakes += 1
         hasMistakes = true

@@ -396,5 +396,5 @@ def tool_step(error: BaseException) -> str:
     step, _, cause = ("", "", "") if seen else explain(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
     own = module and project.unprefixed_import(module, source(*failed_statement(error)[1:]))
-    cause = f"because the project has no {module}/, write `{own}` if its own code is meant, or else require that package" if own else cause
+    cause = f"because {module} is not on the module path, write `{own}` for the project's code, or else require it" if own else cause
     return seen or (module and project.uncommitted(module.replace(".", "/") + ".py")) or cause or step
