@@ -22,7 +22,7 @@ class AbsentSettings(BuildCase):
         self.assertEqual([dev.get(path).status for path in ("/hello", "/other")], [200, 200], dev.process.output)
         self.assertIn("b-qa", dev.process.output)
         write(self.folder, {"template.yaml": template(Hello=python(FunctionName={"Fn::Sub": "a-${Stgae}"}))})
-        self.assertRegex(command("import", "template.yaml", folder=self.folder).stdout, "its FunctionName is not used: .*Stgae")
+        self.assertRegex(command("import", "template.yaml", folder=self.folder).stdout, "Stgae is neither .* named after its logical id")
         self.assertIn("use !Sub with a parameter", dev.process.output)
 
     def test_absent_files_serve_open_routes_and_open_no_others(self) -> None:

@@ -35,9 +35,11 @@ enum StackFunctions {
       if resource.properties["FunctionName"].string?.includes("${") == true {
         resource.warn("CloudFormation does not fill in the placeholder in its FunctionName; use !Sub with a parameter before you deploy")
       }
-      if let unknown = resource["FunctionName"].unresolved.first, unknownInNames.insert(unknown).inserted {
-        let cause: String = expansion.explanationWithoutAdvice(of: unknown)
-        resource.warn(at: resource.properties["FunctionName"], "its FunctionName is not used: \(cause)")
+      for unknown in resource["FunctionName"].unresolved where unknownInNames.insert(unknown).inserted {
+        let effect: String = "; until then, a function with it in its name is named after its logical id"
+        expansion.report(
+          .warning, at: resource.properties["FunctionName"].origin ?? resource.origin, expansion.explanation(of: unknown) + effect,
+          commandLine: expansion.commandLineExplanation(of: unknown) + effect)
       }
       if let given = resource["FunctionName"].knownText, given != resource.functionName {
         let message: String = "the FunctionName \(Shown.text(given)) may have only letters, digits, _ and -; rename it"
