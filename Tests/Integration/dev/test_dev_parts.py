@@ -62,7 +62,7 @@ class Parts(BuildCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("src/requirements.txt:3", done.stderr)
         write(self.folder, {"src/requirements.txt": "Package    Version\n---------- -------\ntop        1.0\n"})
-        self.assertIn("txt:1 is the heading of `pip list`", command("build", folder=self.folder, environment=self.environment).stderr)
+        self.assertIn("remove the heading of `pip list`", command("build", folder=self.folder, environment=self.environment).stderr)
 
     def test_no_package_is_taken_from_prose_or_from_another_source_than_the_project_names(self) -> None:
         for name in ("top", "inner", "users", "units"):

@@ -266,10 +266,13 @@ class Services(BuildCase):
         self.assertRegex(dev.process.output, "not served until you start again: .*apps/a/serverless.ts.*unfinished")
 
     def test_a_program_that_only_exports_another_file_is_found(self) -> None:
-        for source in ("import serverlessConfig from './all';\nmodule.exports = serverlessConfig;", "export {default} from './config';"):
+        for source in ("import serverlessConfig from './all';\nmodule.exports = serverlessConfig;", "export {default} from './config';",
+                       "module.exports = require('./config');"):
             self.project({"a/serverless.ts": source, "a/app.js": CODE, "a/all.ts": "export default " + configuration("'first'"),
                           "a/config.ts": "export {default} from './all';"})
             self.assertIn("first", command("invoke", "app", folder=self.folder, environment=self.environment).stdout)
+        write(self.folder, {"a/serverless.ts": "export {default} from './all';"})
+        self.assertIn("if it is one, run `tidegate dev a/serverless.ts`", command("dev", folder=self.folder).stderr)
 
     def test_a_program_beside_a_yaml_file_is_named(self) -> None:
         dev = self.serve({"a/serverless.ts": "export default " + configuration("'program'"), "a/serverless.yml": service("yaml"),
@@ -355,10 +358,12 @@ class Services(BuildCase):
 
     def test_a_variable_from_a_program_warns_of_its_sample_and_of_empty_values(self) -> None:
         program = "require('dotenv').config(); exports.word = 'a' + process.env.TOKEN.trim();"
-        dev = self.serve({"serverless.yml": service("${file(own.js):word}"), "own.js": program, ".example.env": "TOKEN=", "app.js": CODE})
+        dev = self.serve({"serverless.yml": service("${file(own.js):word}${file(parsed.js):TOKEN}"), "own.js": program, "app.js": CODE,
+                          "parsed.js": "module.exports = require('dotenv').config().parsed;", ".example.env": "TOKEN="})
         self.assert_body(dev, "a")
         self.assertIn(".example.env is used", dev.process.output)
         self.assertIn("these variables are empty: TOKEN", dev.process.output)
+        self.assertIn("parsed.js: the value of TOKEN is empty", dev.process.output)
 
     def test_dotenv_files_have_references_defaults_and_escapes(self) -> None:
         forms = {"=$LATER/v1": "db/v1", "=${NO:-${NONE:-$LATER}}!": "db!", r"=pa\$word": "pa$word", "='$LATER'": "db", "=5$ ${": "5$ ${",

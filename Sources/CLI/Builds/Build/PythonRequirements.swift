@@ -319,6 +319,7 @@ struct PythonRequirements {
   private mutating func add(_ text: String, of path: String, from folder: String, _ context: BuildContext) throws {
     let joined: String = text.split(whereSeparator: \.isNewline).joined(separator: "\n").replacingOccurrences(of: "\\\n", with: " ")
     var mistakes: Int = 0
+    let isListing: Bool = joined.hasPrefix("Package ")
     for written in joined.split(separator: "\n") {
       var line: String = written.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.joined(separator: " ")
       func value(of options: String...) -> String? {
@@ -327,6 +328,7 @@ struct PythonRequirements {
       // An editable installation works through a .pth file, which a plain folder of packages does not support.
       line = value(of: "--editable", "-e") ?? line
       if line.isEmpty || PythonRequirements.foreignPackages.contains(PythonRequirements.name(in: line)) { continue }
+      if isListing, line.hasPrefix("---") { continue }
       // Without this line, private names would be looked up at the public index.
       if case let option = PythonRequirements.name(in: line), PythonRequirements.sourceOptions.contains(option) {
         throw FunctionError("\(BuildFiles.shown(path)): `\(option)` is an option; write --\(option)")
@@ -336,11 +338,8 @@ struct PythonRequirements {
         let index: Int? = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).firstIndex(of: written)
         let place: String = BuildFiles.shown(path) + (path.hasSuffix(".txt") ? index.map { ":\($0 + 1)" } ?? "" : "")
         let problem: String = "\(place): `\(Shown.text(line))` is not a requirement"
-        // Such a file has a mistake on every line.
-        if line.hasPrefix("Package Version") {
-          throw FunctionError("\(place) is the heading of `pip list`; remove its two lines, and write each package as NAME==VERSION")
-        }
-        let step: String = "write NAME or NAME==VERSION"
+        let step: String =
+          isListing ? "remove the heading of `pip list`, and write each package as NAME==VERSION" : "write NAME or NAME==VERSION"
         mistakes += 1
         hasMistakes = true
         guard !context.isProduction, mistakes <= PythonRequirements.mistakesMax else { throw FunctionError("\(problem); \(step)") }

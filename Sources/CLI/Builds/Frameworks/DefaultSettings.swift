@@ -49,7 +49,7 @@ public struct DefaultSettings {
     let applications: [String] = BuildFiles.names(in: prefix + ".").filter { !$0.hasPrefix("test") }.compactMap { name in
       let isModule: Bool = name.hasSuffix(".py")
       let variable: String? = capture(
-        #"^(\w+) *= *(?:(?:flask\.)?Flask|create_app)\("#, in: prefix + name + (isModule ? "" : "/__init__.py"))
+        #"^(\w+)(?:: *[\w.]+)? *= *(?:\w+\.)?(?:Flask|create_app)\("#, in: prefix + name + (isModule ? "" : "/__init__.py"))
       return variable.map { "\(isModule ? name.dropLast(".py".count) : name[...]).\($0)" }
     }
     return applications.count == 1 ? JSONMember("app_function", .string(applications[0])) : nil

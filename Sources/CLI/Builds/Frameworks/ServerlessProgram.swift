@@ -17,6 +17,8 @@ public struct ServerlessProgram {
     let warnings: [String]
     let failure: String?
     let needsPackages: Bool
+    /// Whether a variable's program ran, but has no value for the key.
+    let lacksKey: Bool
 
     init(in folder: String) throws {
       guard let text = BuildFiles.text(folder + "/report.json") else { throw FunctionError("it ended without a result") }
@@ -43,7 +45,7 @@ public struct ServerlessProgram {
     var sampledFile: (absent: String, sample: String)? {
       guard let failure else { return nil }
       for file in files.reversed() {
-        let mayBeCause: Bool = failure.contains(file) || !unset.isEmpty && BuildFiles.name(file).contains(".env")
+        let mayBeCause: Bool = failure.contains(file) || (lacksKey || !unset.isEmpty) && BuildFiles.name(file).contains(".env")
         guard mayBeCause else { continue }
         guard let sample = SampleFiles.sample(of: file), BuildFiles.parent(sample) == BuildFiles.parent(file) else { continue }
         if BuildFiles.isFolder(sample) { continue }
@@ -92,6 +94,8 @@ public struct ServerlessProgram {
     if BuildFiles.name(file).hasPrefix("serverless-compose.") || has("@serverless/typescript|serverless/aws") { return true }
     // The configuration itself may be in another file.
     if has(#"(?i)(module\.exports ?=|export default|export ?\{) ?serverless_?config(uration)?\b"#) { return true }
+    let hasOneImport: Bool = text.ranges(of: "from ").count + text.ranges(of: "(").count == 1
+    if hasOneImport, has(#"(from |require\()["']\.[^"']*(?i:config|serverless)"#), has("export"), !has("handler") { return true }
     if has(#"export (\*|\{ ?default ?\}) from ["']\.[^"']*(?i:config|serverless)"#), !has("handler") { return true }
     return ["service", "provider", "functions", "resources"].count { has(#"\b\#($0)["']?\s*[:,}]"#) } >= 2
   }

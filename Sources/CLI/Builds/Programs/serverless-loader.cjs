@@ -342,6 +342,7 @@ async function evaluate() {
   resolveWith(nearestAliases(path.dirname(entry)));
   const request = attempt(() => readFileSync(path.join(output, 'variable.json'), 'utf8'));
   const result = await (request ? evaluateVariable(entry, ...JSON.parse(request)) : evaluateService());
+  if (result === '' && Object.keys(samples).length > 0) warnings.add(`the value of ${JSON.parse(request)[1].slice(1)} is empty`);
   fs.writeFileSync(path.join(output, 'service.json'), JSON.stringify(result));
 }
 
@@ -362,13 +363,13 @@ function describe(error) {
 }
 
 // It exits, because the project's modules may have left timers or connections open.
-function finish(failure, needsPackages = false) {
+function finish(failure, { needsPackages = false, lacksKey = false } = {}) {
   // A copied sample of `.env` often has empty values.
   const unset = unsetVariables((name) => (failure ? !environment[name] : environment[name] === undefined));
   const empty = failure || Object.keys(samples).length === 0 ? [] : unsetVariables((name) => environment[name] === '');
   if (empty.length) warnings.add(`these variables are empty: ${empty.slice(0, 20).join(', ')}; set one with --value env:NAME=VALUE`);
   const report = {
-    files: [...files], variables: [...variables], unset, absent: [...absent], warnings: [...warnings], failure, needsPackages,
+    files: [...files], variables: [...variables], unset, absent: [...absent], warnings: [...warnings], failure, needsPackages, lacksKey,
   };
   fs.writeFileSync(path.join(output, 'report.json'), JSON.stringify(report));
   process.removeAllListeners('exit');
@@ -379,5 +380,5 @@ process.on('exit', (status) => finish(`it exited with status ${status} before it
 Error.stackTraceLimit = 30;
 evaluate().then(
   () => finish(),
-  (error) => finish(describe(error), error?.needsPackages),
+  (error) => finish(describe(error), Object(error)),
 );

@@ -20,7 +20,7 @@ async function evaluateVariable(entry, folder, address, options, service) {
   const call = (value) => (typeof value === 'function' ? value(argument) : value);
   let value = await call(require(entry));
   for (const key of address.split(/[:.]/).filter(Boolean)) value = await call(value?.[key]);
-  if (value === undefined) throw new Error(`it does not export ${address.slice(1)}`);
+  if (value === undefined) throw Object.assign(new Error(`it does not export ${address.slice(1)}`), { lacksKey: true });
   return value;
 }
 

@@ -21,7 +21,12 @@ struct UnreadProjectAdvice {
     let near = tools.first { tool in files.contains { $0.hasSuffix(tool.ending) } }
     if near == nil, let advice = UnreadProjectAdvice.absentSettings(among: files.map { "\(folder)/\($0)" }) { return advice }
     let deeper: [String] = searched.flatMap { path in BuildFiles.names(in: path + ".").map { path + $0 } }
-    guard let tool = near ?? tools.first(where: { tool in deeper.contains { $0.hasSuffix(tool.ending) } }) else { return nil }
+    guard let tool = near ?? tools.first(where: { tool in deeper.contains { $0.hasSuffix(tool.ending) } }) else {
+      let program: String? = deeper.first { ProjectOptions.serviceFiles.contains(BuildFiles.name($0)) && !ProjectOptions.isProjectFile($0) }
+      return program.map {
+        "\(Shown.text($0)) does not look like a service's configuration; if it is one, run `\(command) \(ExternalCommand([$0]))`"
+      }
+    }
     if tool.name == "Terraform" { return "its Terraform files declare no function and no API; name a root module's main.tf" }
     if tool.name == "SST" {
       return "SST needs an AWS account to evaluate a project, so `dev` cannot run it; with SST 2, run `npx sst build` and then "

@@ -215,11 +215,12 @@ struct ServerlessFunctions {
     // An `existing` pool is often among the file's own resources. `tidegate dev` creates it, and then drops the warning.
     let pool: String? = event.type == "cognitoUserPool" ? given.knownText.flatMap(declaredPool) : nil
     if let pool { service.add(pool, "Cognito::UserPool", at: settings, ["LambdaConfig": triggers]) }
+    let advice: String =
+      event.type.isWord(allowing: "_-")
+      ? "Tidegate has no such trigger; use `tidegate invoke`" : "put a colon and a space after its type, as in `httpApi: GET /orders`"
     expansion.warn(
-      at: settings.origin,
-      "the `\(Shown.text(event.type))` event of \(Shown.text(event.function)) is skipped; "
-        + "Tidegate has no such trigger; use `tidegate invoke`", topic: pool.map { .unusedResources([$0]) }
-    )
+      at: settings.origin, "the `\(Shown.text(event.type))` event of \(Shown.text(event.function)) is skipped; \(advice)",
+      topic: pool.map { .unusedResources([$0]) })
   }
 
   /// - Returns: its logical id.
