@@ -1,5 +1,6 @@
 """What goes wrong between a client and an upstream: early ends, rubbish, slow readers, clients that leave. Nobody else may notice."""
 import hashlib
+import pathlib
 import threading
 import unittest
 
@@ -122,6 +123,13 @@ class Unreachable(GatewayTestCase):
 
 
 class BackPressure(GatewayTestCase):
+    def held_by_gateway(self, sent):
+        """The bytes that were sent and are in no socket's buffer. The kernel may grow a receive buffer to 32 MiB."""
+        ports = tuple(f":{port:04X}" for port in (self.gateway.port(), self.upstream.port))
+        rows = [line.split() for table in pathlib.Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
+        queues = {(row[1], row[2]): row[4] for row in rows if row[1].endswith(ports) or row[2].endswith(ports)}
+        return sent - sum(int(size, 16) for pair in queues.values() for size in pair.split(":"))
+
     def test_a_slow_reader_stops_the_upstream_and_still_gets_everything(self):
         stalled, sent = threading.Event(), [0]
 
@@ -140,7 +148,7 @@ class BackPressure(GatewayTestCase):
         wire = self.wire(receive_buffer=65536, timeout=30)
         wire.send(head("GET", "/"))
         self.assertTrue(stalled.wait(15), "the upstream was never made to wait")
-        self.assertLess(sent[0], BIG // 2)
+        self.assertLess(self.held_by_gateway(sent[0]), BIG // 4)
         other = self.gateway.get("/other")
         self.assertEqual(other.body, b"ok", "others are served meanwhile")
         self.assertEqual(hashlib.sha256(wire.read().body).digest(), hashlib.sha256(bytes(range(256)) * (BIG // 256)).digest())
@@ -162,7 +170,7 @@ class BackPressure(GatewayTestCase):
                 sent += wire.socket.send(view[sent:])
             except TimeoutError:
                 self.assertFalse(go.is_set(), "stalled although the upstream reads")
-                self.assertLess(sent, BIG // 2)
+                self.assertLess(self.held_by_gateway(sent), BIG // 4)
                 stalled = True
                 go.set()
                 wire.socket.settimeout(30)
