@@ -1,6 +1,6 @@
 """`tidegate dev` serves a clone without its author's settings and file system, or names what to supply."""
 from support.registries import BuildCase, wheel
-from support.serverless import command, template, write
+from support.serverless import command, template
 from test_build import python
 from test_dev_obstacles import HANDLER, service
 
@@ -21,9 +21,13 @@ class AbsentSettings(BuildCase):
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER}, "--value=Stage=qa")
         self.assertEqual([dev.get(path).status for path in ("/hello", "/other")], [200, 200], dev.process.output)
         self.assertIn("b-qa", dev.process.output)
-        write(self.folder, {"template.yaml": template(Hello=python(FunctionName={"Fn::Sub": "a-${Stgae}"}))})
-        self.assertRegex(command("import", "template.yaml", folder=self.folder).stdout, "Stgae is neither .* named after its logical id")
         self.assertIn("use !Sub with a parameter", dev.process.output)
+
+    def test_slips_in_a_name_and_in_an_event_get_their_steps(self) -> None:
+        slipped = {**service(), "functions": {"hello": {"handler": "index.handler", "events": [{"httpApi": "GET /a"}, "httpApi:GET /b"]}}}
+        folder = self.project({"template.yaml": template(Hello=python(FunctionName={"Fn::Sub": "a-${Stgae}"})), "serverless.yml": slipped})
+        self.assertRegex(command("import", "template.yaml", folder=folder).stdout, "Stgae is neither .* named after its logical id")
+        self.assertIn("put a colon and a space after its type", command("import", "serverless.yml", folder=folder).stdout)
 
     def test_absent_files_serve_open_routes_and_open_no_others(self) -> None:
         def function(path: str, environment: object, **route: object) -> object:

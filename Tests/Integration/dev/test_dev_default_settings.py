@@ -44,7 +44,9 @@ class DefaultSettings(BuildCase):
     @full_only
     def test_zappa_runs_the_flask_application(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
-        self.assert_body(self.serve({"shop/__init__.py": FLASK, "requirements.txt": "flask\nzappa"}), "served", "/dev/a")
+        files = {"shop/__init__.py": "from . import web\napp: object = web.create_app()", "requirements.txt": "flask\nzappa",
+                 "shop/web.py": FLASK + "\ndef create_app(): return web"}
+        self.assert_body(self.serve(files), "served", "/dev/a")
 
     def test_nothing_is_assumed_for_other_clients_for_aws_or_among_several_applications(self) -> None:
         for options in (["--listen", "0.0.0.0:0"], ["--aws"]):

@@ -36,7 +36,7 @@ enum StackFunctions {
         resource.warn("CloudFormation does not fill in the placeholder in its FunctionName; use !Sub with a parameter before you deploy")
       }
       for unknown in resource["FunctionName"].unresolved where unknownInNames.insert(unknown).inserted {
-        let effect: String = "; until then, a function with it in its name is named after its logical id"
+        let effect: String = "; until then, each function whose FunctionName uses it is named after its logical id"
         expansion.report(
           .warning, at: resource.properties["FunctionName"].origin ?? resource.origin, expansion.explanation(of: unknown) + effect,
           commandLine: expansion.commandLineExplanation(of: unknown) + effect)
