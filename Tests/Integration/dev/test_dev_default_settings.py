@@ -47,6 +47,7 @@ class DefaultSettings(BuildCase):
         files = {"shop/__init__.py": "from . import web\napp: object = web.create_app()", "requirements.txt": "flask\nzappa",
                  "shop/web.py": FLASK + "\ndef create_app(): return web"}
         self.assert_body(self.serve(files), "served", "/dev/a")
+        self.assert_body(self.serve(files | {"shop/__init__.py": ""}), "served", "/dev/a")
 
     def test_nothing_is_assumed_for_other_clients_for_aws_or_among_several_applications(self) -> None:
         for options in (["--listen", "0.0.0.0:0"], ["--aws"]):

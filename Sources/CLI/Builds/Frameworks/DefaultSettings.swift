@@ -46,13 +46,21 @@ public struct DefaultSettings {
     if let module = capture(#"DJANGO_SETTINGS_MODULE["'], *["']([\w.]+)["']"#, in: prefix + "manage.py") {
       return JSONMember("django_settings", .string(module))
     }
-    let applications: [String] = BuildFiles.names(in: prefix + ".").filter { !$0.hasPrefix("test") }.compactMap { name in
-      let isModule: Bool = name.hasSuffix(".py")
-      let variable: String? = capture(
-        #"^(\w+)(?:: *[\w.]+)? *= *(?:\w+\.)?(?:Flask|create_app)\("#, in: prefix + name + (isModule ? "" : "/__init__.py"))
-      return variable.map { "\(isModule ? name.dropLast(".py".count) : name[...]).\($0)" }
+    let names: [String] = BuildFiles.names(in: prefix + ".").filter { !$0.hasPrefix("test") }
+    var applications: [String] = names.compactMap { flaskApplication(in: $0.hasSuffix(".py") ? $0 : $0 + "/__init__.py", below: prefix) }
+    if applications.isEmpty {
+      let packages: [String] = names.filter { BuildFiles.exists("\(prefix)\($0)/__init__.py") }
+      let modules: [String] = packages.flatMap { package in BuildFiles.names(in: prefix + package).map { "\(package)/\($0)" } }
+      applications = modules.filter { $0.hasSuffix(".py") && !$0.contains("/test") }.compactMap { flaskApplication(in: $0, below: prefix) }
     }
     return applications.count == 1 ? JSONMember("app_function", .string(applications[0])) : nil
+  }
+
+  /// The dotted name, such as `shop.web.app` for the file `shop/web.py`.
+  private static func flaskApplication(in file: String, below prefix: String) -> String? {
+    guard let variable = capture(#"^(\w+)(?:: *[\w.]+)? *= *(?:\w+\.)?(?:Flask|create_app)\("#, in: prefix + file) else { return nil }
+    let module: [Substring] = file.dropLast(".py".count).split(separator: "/").filter { $0 != "__init__" }
+    return module.joined(separator: ".") + "." + variable
   }
 
   /// The first group of the first match in a file.
