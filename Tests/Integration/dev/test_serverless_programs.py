@@ -280,13 +280,6 @@ class Services(BuildCase):
         self.assert_body(dev, "yaml")
         self.assertIn("`tidegate dev a/serverless.ts`", dev.process.output)
 
-    def test_a_program_does_not_stop_the_only_other_application(self) -> None:
-        self.project({"a/serverless.ts": "export default " + configuration("'first'"), "b/app.js": CODE,
-                      "b/serverless.yml": configuration("'second'")})
-        with Dev(self.folder, environment=self.environment) as dev:
-            self.assert_body(dev, "second")
-            self.assertIn("`tidegate dev a/serverless.ts` serves it", dev.process.output)
-
     def test_a_program_without_functions_joins_the_only_one_with_them(self) -> None:
         site = {"service": "site", "provider": {"name": "aws"}, "resources": {"Resources": {"Pages": {"Type": "AWS::S3::Bucket"}}}}
         dev = self.serve({"a/serverless.js": f"module.exports = {site}", "b/app.js": CODE,
@@ -337,7 +330,9 @@ class Services(BuildCase):
             dev.wait_for("a/serverless.ts and b/serverless.ts share the function name shop-dev-app")
             self.assertRegex(dev.process.output, r"c/tsconfig.json:\d+: invalid JSON")
         write(self.folder, {"b/serverless.ts": program.replace("GET /", "GTE ")})
-        self.assertIn("1 error in the project", command("dev", folder=self.folder, environment=self.environment).stderr)
+        with Dev(self.folder, environment=self.environment) as dev:
+            self.assert_body(dev, "word")
+            self.assertRegex(dev.process.output, "not served until you start again: b/serverless.ts.*RouteKey")
 
     def test_only_dev_leaves_out_a_variable_whose_reference_is_undefined(self) -> None:
         program = f"const all = {configuration(repr('word'))};\nall.functions.app.environment = {{TOPIC: {{Ref: process.env.TOPIC_ID}}}};"

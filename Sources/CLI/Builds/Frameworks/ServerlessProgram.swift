@@ -62,11 +62,6 @@ public struct ServerlessProgram {
     }
   }
 
-  /// Whether another service reads the outputs of this program's stack. Only the program's folder shows its name without running it.
-  public static func isUsed(_ program: String, by service: String) -> Bool {
-    BuildFiles.text(service)?.contains("${cf:" + BuildFiles.name(BuildFiles.parent(BuildFiles.absolute(program))) + "-") == true
-  }
-
   private static let scripts: [String: String] = [
     "serverless-loader.cjs": String(cString: tg_program_serverless_loader),
     "serverless-files.cjs": String(cString: tg_program_serverless_files),

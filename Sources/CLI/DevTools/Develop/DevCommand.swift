@@ -74,9 +74,18 @@ public enum DevCommand {
     for stack in ([options.file ?? ""] + options.siblings).compactMap({ try? ProjectStack($0, options: options.project) }) {
       _ = builder.build(stack.definition.recipes, stack: stack.settings.name)
     }
+    defer { withExtendedLifetime(folder) {} }
+    let status: Int32 = runMaster(options)
+    guard status == MasterExit.badStart, options.hasAddedPrograms else { return offeringOthers(status) }
+    // An added program must not stop an application that starts alone, for example because the next port is in use.
+    options.removeAddedPrograms()
+    return runMaster(options)
+  }
+
+  private static func runMaster(_ options: DevOptions) -> Int32 {
     guard let encoded = try? JSONEncoder().encode(options) else { return refuse("the options are not valid text") }
     setenv(variable, String(decoding: encoded, as: UTF8.self), 1)
-    return withExtendedLifetime(folder) { offeringOthers(Master.run(arguments: ["--development"])) }
+    return Master.run(arguments: ["--development"])
   }
 
   /// Runs the serving process with the options that `run` passed to it.

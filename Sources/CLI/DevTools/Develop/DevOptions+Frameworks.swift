@@ -105,7 +105,7 @@ extension DevOptions {
   mutating func use(_ generated: [GeneratedProject]) {
     let templates: [String] = generated.flatMap(\.templates)
     file = templates.first
-    siblings = templates.dropFirst() + project.resourceFiles
+    siblings = templates.dropFirst() + optionalPrograms + project.resourceFiles
   }
 
   /// Rewords messages for the template that was generated last.
@@ -119,49 +119,6 @@ extension DevOptions {
   }
 
   private var failureFile: String { dataFolder + "/failure" }
-
-  /// Replaces a Compose file with its services, and evaluates each configuration that is a program.
-  mutating func resolvePrograms() throws(FunctionError) {
-    let main: String = file ?? ""
-    let isCompose: Bool = ProjectOptions.composeFiles.contains(BuildFiles.name(main))
-    guard isCompose || ([main] + siblings).contains(where: TemplateFile.isProgram) else { return }
-    guard let folder = TemporaryFolder(prefix: "tidegate-evaluate") else { throw FunctionError("cannot create a temporary folder") }
-    defer { withExtendedLifetime(folder) {} }
-    let context: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: folder.path) { NodeCommands.complain($0) }
-    project.parameters["stage"] = project.parameters["stage"] ?? stage
-    if isCompose {
-      try project.evaluatePrograms([main], in: context)
-      do { services = try ComposedService.all(in: main, options: project) { NodeCommands.complain("warning: " + $0) } } catch {
-        throw FunctionError("\(error)")
-      }
-      project.composeVariables = ComposedService.variables(besides: main, options: project)
-      file = services[0].file
-      siblings = services.dropFirst().map(\.file) + project.resourceFiles
-    }
-    var usable: [String] = []
-    var failures: [String] = []
-    for each in [file ?? ""] + siblings {
-      do {
-        try project.evaluatePrograms([each], in: context)
-        usable.append(each)
-      } catch {
-        if isCompose || project.resourceFiles.contains(each) { throw error }
-        failures.append(error.description)
-      }
-    }
-    if failures.isEmpty && context.notices.isEmpty { return }
-    // A service with only tables or queues would be refused, and that error would hide the cause.
-    let servesNothing: Bool = usable.filter { !project.resourceFiles.contains($0) }.allSatisfy {
-      (try? ProjectStack($0, options: project)).map { $0.definition.apis.isEmpty && $0.definition.functions.isEmpty } ?? false
-    }
-    // Otherwise, `dev` prints these with its routes.
-    if project.isInvocation || servesNothing && failures.isEmpty { context.notices.forEach { NodeCommands.complain($0) } }
-    guard !failures.isEmpty else { return }
-    if servesNothing { throw FunctionError(failures.joined(separator: "\n")) }
-    for failure in failures { NodeCommands.complain("warning: one application is not served until you start again: \(failure)") }
-    file = usable.first
-    siblings = Array(usable.dropFirst())
-  }
 
   /// Takes the region of a `serverless.yml`, and lets `--stage` choose its stage as the framework's option does.
   mutating func resolveService() {

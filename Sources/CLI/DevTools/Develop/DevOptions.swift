@@ -41,6 +41,8 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
   var adminPort: UInt16 = 0
   /// The templates that are served together with `file`.
   var siblings: [String] = []
+  /// The programs that the search has found beside another application. One that cannot be served is skipped.
+  var optionalPrograms: [String] = []
   /// Those of a Compose file, in the order of `file` and `siblings`.
   var services: [ComposedService] = []
   /// The absolute path that identifies the project's stored data.
@@ -63,10 +65,12 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
         throw FunctionError("--aws-endpoint creates resources; to call AWS, pass --aws")
       }
     }
-    let search: ProjectSearch = ProjectSearch(
+    var search: ProjectSearch = ProjectSearch(
       options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll,
       completesDocument: !functions.isEmpty || !project.values.isEmpty, takesSample: takesSamples)
+    search.addsPrograms = search.servesSeveral && isLoopback && AWSTarget(project) == .local
     var found: [String] = try search.files(named: file)
+    if found.count > 1, found[0] != file { optionalPrograms = found.filter(TemplateFile.isProgram) }
     let isSearched: Bool = found[0] != file
     project.takesSamples = takesSamples
     if project.resourceFiles.isEmpty, setupCommands.isEmpty, AWSTarget(project) == .local {
@@ -79,7 +83,12 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]
     projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
-    try resolveFramework(isSearched: isSearched)
+    let unresolved: DevOptions = self
+    do { try resolveFramework(isSearched: isSearched) } catch {
+      guard !optionalPrograms.isEmpty else { throw error }
+      self = unresolved
+      serveOnlyPrograms(after: error)
+    }
     try resolvePrograms()
     resolveService()
     project.givenRegion = project.givenRegion ?? SAMConfiguration(for: main, options: project).region

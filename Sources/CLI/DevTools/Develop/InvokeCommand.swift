@@ -39,6 +39,8 @@ public struct InvokeCommand {
     var region: String
     var account: String
     var aws: LocalAWS?
+    /// The last of the `names` of each function that a program such as `serverless.ts` declares.
+    var fromPrograms: Set<String> = []
 
     mutating func add(_ stack: Configuration.Stack, by expander: inout StackExpander) throws(CompileFault) {
       let expanded: ExpandedStack
@@ -154,7 +156,9 @@ public struct InvokeCommand {
     for var stack in loaded.stacks {
       stack.parameters.merge(project.parameters) { _, given in given }
       stack.values.merge(project.values) { _, given in given }
+      let earlier: Int = catalog.targets.count
       try catalog.add(stack, by: &expander)
+      if TemplateFile.isProgram(stack.template) { catalog.fromPrograms.formUnion(catalog.targets[earlier...].compactMap(\.names.last)) }
     }
     return catalog
   }
@@ -163,6 +167,9 @@ public struct InvokeCommand {
     var matches = catalog.targets.filter { $0.names.contains(name) }
     if matches.isEmpty { matches = catalog.targets.filter { $0.names[0] == ServerlessSummary.logicalID(ofFunction: name) } }
     if matches.count == 1 { return matches[0].target }
+    // Release 0.3.0 serves no program, so a name that was unique there keeps its meaning.
+    let inTemplates = matches.filter { !catalog.fromPrograms.contains($0.names.last ?? "") }
+    if inTemplates.count == 1 { return inTemplates[0].target }
     if matches.count > 1 {
       let choices: String = matches.compactMap(\.names.last).joined(separator: " or ")
       throw CompileFault(faults: ["several stacks have a function \(Shown.text(name)); write \(choices)"])

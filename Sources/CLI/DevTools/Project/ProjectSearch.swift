@@ -23,6 +23,8 @@ struct ProjectSearch {
   var completesDocument: Bool = false
   /// Whether the result may be the absent settings of a framework, if nothing but their sample or their application is found.
   var takesSample: Bool = false
+  /// Whether programs such as `serverless.ts` are served beside the only other application.
+  var addsPrograms: Bool = false
 
   /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
   /// - Parameter named: the user's choice.
@@ -239,16 +241,7 @@ struct ProjectSearch {
     }
     // Scripts may rely on the error for other files, which 0.3.0 documents.
     if let together, together.allSatisfy(TemplateFile.isProgram) { return together }
-    // Release 0.3.0 skips programs, and serves the only other application.
-    if isComplete, case let others = groups.filter({ !TemplateFile.isProgram($0[0]) }), others.count == 1 {
-      let needed: [String] = groups.filter { $0 != others[0] }.map { $0[0] }.filter { ServerlessProgram.isUsed($0, by: others[0][0]) }
-      let served: [String] = others[0] + (together == nil ? [] : needed)
-      for group in groups where !served.contains(group[0]) {
-        let step: String = "`\(command) \(ExternalCommand([group[0]]))` serves it" + (together == nil ? "" : ", and --all serves each")
-        NodeCommands.complain("warning: another application is skipped; \(step)")
-      }
-      return served
-    }
+    if isComplete, let served = programsAndOneOther(among: groups, all: all) { return served }
     guard isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1 else {
       throw FunctionError(listing + (together == nil ? "" : "\nTo serve them together, add --all."))
     }
@@ -260,6 +253,20 @@ struct ProjectSearch {
       throw FunctionError("that is not a number from 1 to \(groups.count)")
     }
     return groups[number - 1]
+  }
+
+  /// Nil unless exactly one application is not a program. Release 0.3.0 serves only that one, so it gets the first ports.
+  private func programsAndOneOther(among groups: [[String]], all: [Candidate]) -> [String]? {
+    let others: [[String]] = groups.filter { !TemplateFile.isProgram($0[0]) }
+    guard others.count == 1 else { return nil }
+    let hasCompose: Bool = groups.joined().contains { ProjectOptions.composeFiles.contains(BuildFiles.name($0)) }
+    let hasErrors: Bool = all.contains { others[0].contains($0.file) && $0.hasErrors }
+    let programs: [String] = groups.filter { $0 != others[0] }.map { $0[0] }
+    if addsPrograms, !hasCompose, !hasErrors, groups.count <= ProjectSearch.applicationsMax { return others[0] + programs }
+    for file in programs {
+      NodeCommands.complain("warning: another application is skipped; `\(command) \(ExternalCommand([file]))` serves it")
+    }
+    return others[0]
   }
 
   /// Why the applications cannot be served together. Two that share a function's name are probably variants of one.

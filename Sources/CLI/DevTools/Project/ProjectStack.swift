@@ -21,6 +21,13 @@ struct ProjectStack {
   /// False for a template that has only data resources.
   var isServed: Bool { !listenerAPIs.isEmpty || !definition.functions.isEmpty || definition.firewall.concernsOtherStack }
 
+  /// Whether `tidegate token` could mean one of its authorizers or user pools.
+  var takesTokens: Bool {
+    let documents: [String] = definition.apis.map { $0.document.root.text().lowercased() }
+    return documents.contains { $0.contains("jwtconfiguration") || $0.contains("cognito_user_pools") }
+      || inventory.resources.contains { $0.type == "AWS::Cognito::UserPool" }
+  }
+
   /// An id for each of the stack's ports. Added routes take a port, so that later APIs have the same ports as in 0.3.0.
   var listenerAPIs: [String] {
     let own: [String] = definition.apis.filter { !$0.isFunctionURL }.map(\.id)
