@@ -66,7 +66,7 @@ public struct MetricCells: @unchecked Sendable {
     for index in 0..<MetricCells.directoryCount { (directory + index).initialize(to: Atomic(nil)) }
   }
 
-  /// Gives all memory back. For tests: a worker's cells live as long as the process, so that no count is lost.
+  /// Gives all memory back. Cells whose metrics are reported must last as long as the process, so that no count is lost.
   public func deallocate() {
     for index in 0..<MetricCells.directoryCount {
       if let block = directory[index].load(ordering: .acquiring) { munmap(block, MetricCells.blockCells * 8) }

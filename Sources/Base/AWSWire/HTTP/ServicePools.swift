@@ -8,6 +8,8 @@ final class ServicePools: @unchecked Sendable {
   /// Shorter than the idle timeout of AWS's front ends. A call that meets a closing connection cannot be repeated.
   private static let idleTimeout: UInt64 = 20_000_000_000
 
+  /// Nothing reads them, and a client may last for only one call.
+  private let cells: MetricCells = MetricCells()
   private let worker: Worker
   private let registry: UpstreamRegistry
   private let tlsOptions: TLSClientOptions
@@ -23,11 +25,13 @@ final class ServicePools: @unchecked Sendable {
   init(tls: TLSClientOptions, serverName: String?, denying denied: [AddressRange]) throws {
     self.denied = denied
     var random: SeededRandom = SeededRandom.fromSystem()
-    worker = try Worker(
-      WorkerOptions(index: 0, count: 1, seed: random.next(), cells: MetricCells(), metrics: EngineMetrics(MetricRegistry())))
+    worker = try Worker(WorkerOptions(index: 0, count: 1, seed: random.next(), cells: cells, metrics: EngineMetrics(MetricRegistry())))
     registry = UpstreamRegistry(worker: worker)
     (tlsOptions, self.serverName) = (tls, serverName)
   }
+
+  // SAFETY: the thread holds this object until the worker has stopped, and only that thread writes to the cells.
+  deinit { cells.deallocate() }
 
   func post(_ work: @escaping @Sendable (ServicePools) -> Void) { worker.post { [self] _ in work(self) } }
 
