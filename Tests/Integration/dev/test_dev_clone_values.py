@@ -3,6 +3,7 @@ import re
 import shlex
 import unittest
 
+from support.harness import free_port
 from support.registries import BuildCase
 from support.serverless import Dev, command, function, template, write
 from test_dev_projects import CODE, application, seen
@@ -19,6 +20,20 @@ class Values(BuildCase):
         write(self.folder, {"shared/other.yaml": shared})
         with Dev(self.folder / "api") as dev:
             self.assertEqual(seen(dev, "A"), ["shop-login-group"])
+
+    def test_exported_functions_with_one_logical_id_stay_apart(self):
+        files, apis = {}, {}
+        for word in ("first", "second"):
+            handler = {"Type": "AWS::Lambda::Function", "Properties": {"Runtime": "nodejs20.x", "Handler": "index.handler", "Timeout": 20,
+                       "Code": {"ZipFile": f"exports.handler = async () => ({{statusCode: 200, body: '{word}'}})"}}}
+            output = {"Value": {"Fn::GetAtt": ["Handler", "Arn"]}, "Export": {"Name": word}}
+            files[f"{word}.yaml"] = {"Resources": {"Handler": handler}, "Outputs": {"Arn": output}}
+            target = {"ProtocolType": "HTTP", "Target": {"Fn::ImportValue": word}}
+            apis[word + "Api"] = {"Type": "AWS::ApiGatewayV2::Api", "Properties": target}
+        with Dev(self.project({**files, "template.yaml": template(**apis)}), port=free_port(2)) as dev:
+            self.assert_body(dev, "first")
+            dev.port += 1
+            self.assert_body(dev, "second")
 
     def test_unset_variables_get_placeholders_but_never_decide_a_protection(self):
         variables = {"A": "${env:JWT_SECRET}", "B": "${ssm:/shop/api-token}", "C": "${sls:stage}", "D": "${cf:data-dev.Name}"}

@@ -40,12 +40,26 @@ struct StackLinks {
       warnings.append("\(file) is served as the stack \(trial.settings.name), as another template expects")
       result[index] = trial
     }
+    try StackLinks.distinguishExportedFunctions(in: &result)
     for name in Set(result.flatMap(\.functionNames)).sorted() {
       let files: [String] = result.filter { $0.functionNames.contains(name) }.map { Shown.text($0.settings.template) }
       guard files.count > 1 else { continue }
       warnings.append("\(files.joined(separator: " and ")) share the function name \(Shown.text(name)); rename a function or its service")
     }
     return result
+  }
+
+  /// An unnamed function is called after its logical id, so another stack cannot tell two with the same id apart by their outputs.
+  private static func distinguishExportedFunctions(in stacks: inout [ProjectStack]) throws(DefinitionFileFault) {
+    let counts: [String: Int] = Dictionary(stacks.flatMap(\.functionNames).map { ($0, 1) }, uniquingKeysWith: +)
+    for (index, stack) in stacks.enumerated() {
+      let exported: Set<Substring> = Set(stack.knownOutputs.values.flatMap { $0.split { ":/".contains($0) } })
+      for function in stack.definition.functions where counts[function.logicalID, default: 0] > 1 {
+        guard function.definition.name == function.logicalID, exported.contains(function.logicalID[...]) else { continue }
+        stacks[index].settings.values[function.logicalID + ".NameSuffix"] = "\(index + 1)"
+      }
+      if stacks[index].settings != stack.settings { try stacks[index].expand() }
+    }
   }
 
   /// What other stacks offer for the values that this one lacks. A value is nil until its resource exists.

@@ -127,11 +127,13 @@ final class Resource {
   var functionName: String {
     let plain: String = id.replacingAll(".", with: "-")
     let suffix: String = expansion.inputs.values[id + ".NameSuffix"] ?? physicalID
+    // `dev` sets a suffix if another template has a function with this logical id.
+    let local: String = expansion.inputs.values[id + ".NameSuffix"].map { "\(plain.prefix(40))-\($0)" } ?? plain
     // The placeholder of a deployment tool is a valid name, and so is an ARN.
     return self["FunctionName"].knownText.flatMap {
       $0.includes("${") || $0.isWord(allowing: $0.hasPrefix("arn:") ? "_-:" : "_-") ? $0 : nil
     }
-      ?? (expansion.inputs.isUploaded ? "\(expansion.inputs.stackName.prefix(25))-\(plain.prefix(27))-\(suffix)" : plain)
+      ?? (expansion.inputs.isUploaded ? "\(expansion.inputs.stackName.prefix(25))-\(plain.prefix(27))-\(suffix)" : local)
   }
   var functionARN: String { "arn:\(expansion.partition):lambda:\(expansion.region):\(expansion.account):function:\(functionName)" }
   var layerARN: String { "arn:\(expansion.partition):lambda:\(expansion.region):\(expansion.account):layer:\(physicalID):1" }
