@@ -123,6 +123,17 @@ class Running(ImageCase):
             self.assertEqual(dev.get("/").body, b"true", dev.process.output)
             socket.create_connection(("127.0.0.1", port)).close()
 
+    def test_python_reaches_the_local_server_at_an_address_of_aws(self) -> None:
+        source = """import urllib.error, urllib.request
+def handler(*_):
+    try:
+        return urllib.request.urlopen('https://s3.amazonaws.com/').read().decode()
+    except urllib.error.URLError as error:
+        return str(error)"""
+        layers = [shell_layer(), python_layer(), layer({"var/task/app.py": source})]
+        write_layout(self.image, layers, **PYTHON_SETTINGS, Cmd=["app.handler"])
+        self.assertIn("accepts only the user" if os.geteuid() == 0 else "ListAllMyBucketsResult", self.result())
+
 
 class Refusals(ImageCase):
     def test_a_layer_writes_nothing_outside_the_image(self) -> None:

@@ -108,6 +108,8 @@ public final class LocalAWS: Sendable {
       if trustsServer { variables["SSL_CERT_FILE"] = authorities }
       variables["HTTPS_PROXY"] = (trustsServer ? redirectingProxy : proxy).listener.url
       variables["NO_PROXY"] = "127.0.0.1,localhost"
+      // An image has no runtime. It may have Python or Node.js, whose hook then removes the proxy and redirects the calls.
+      if function.runtime == nil { variables["TIDEGATE_AWS_PROXY"] = proxy.listener.url }
     } else if usesProxy, function.environment["https_proxy"] == nil, function.environment["HTTPS_PROXY"] == nil {
       variables["TIDEGATE_AWS_PROXY"] = proxy.listener.url
     }
