@@ -98,7 +98,9 @@ extension StackDefinition {
     }
     let ids: Set<String> = Set(stack.allResources.map(\.id))
     for name in Set(expansion.inputs.code.keys).union(expansion.inputs.commands.keys).sorted() where !ids.contains(name) {
-      expansion.report(.error, at: nil, "the template has no function or layer \(Shown.text(name)); remove it from `functions`")
+      let known: [String] = stack.allResources.filter(\.isFunction).prefix(20).map { Shown.text($0.id) }
+      let choice: String = known.isEmpty ? "" : ", or write a logical id such as \(known.joined(separator: ", "))"
+      expansion.report(.error, at: nil, "the template has no function or layer \(Shown.text(name)); remove it from `functions`\(choice)")
     }
   }
 }

@@ -20,13 +20,17 @@ const resource = {cfnResourceType: 'AWS::Lambda::Function', cfnOptions: {}};
 fs.mkdirSync(path, {recursive: true});
 fs.writeFileSync(path + '/view.js', 'exports.handler = async () => "library";');
 new Asset(null, 'Code', {path}).addResourceMetadata(resource, 'Code');
+const layer = {cfnResourceType: 'AWS::Lambda::LayerVersion', cfnOptions: {}}, Layers = [{Ref: 'Layer'}];
+new Asset(null, 'Code', {path}).addResourceMetadata(layer, 'Content');
+const Layer = {Type: layer.cfnResourceType, Metadata: layer.cfnOptions.metadata, Properties: {Content: {S3Bucket: 'code', S3Key: 'b.zip'}}};
 fs.rmSync(kernel, {recursive: true});
 const declare = (Handler, Metadata) => ({Type: 'AWS::Lambda::Function', Metadata, Properties: {
   Code: {S3Bucket: 'code', S3Key: 'a.zip'}, Runtime: 'nodejs20.x', Handler, Timeout: 60}});
 const nested = new (require('./@aws-cdk/core/lib/nested-stack.js').NestedStack)(), Metadata = nested._prepareTemplateAsset();
 fs.writeFileSync(output + '/inner.json', JSON.stringify({Resources: {Viewer: declare('view.handler', resource.cfnOptions.metadata)}}));
 const Inner = {Type: 'AWS::CloudFormation::Stack', Metadata, Properties: {TemplateURL: 's3://code/hash'}};
-const Resources = {Inner, Uploaded: declare('main.handler')};
+const Resources = {Inner, Layer, Uploaded: declare('main.handler')};
+Object.assign(Resources.Uploaded.Properties, {Layers});
 fs.writeFileSync(output + '/A.template.json', JSON.stringify({Resources}));
 fs.writeFileSync(output + '/manifest.json', JSON.stringify({artifacts: {A: {properties: {templateFile: 'A.template.json'}}}}));
 """
@@ -235,6 +239,8 @@ class Clones(BuildCase):
         files = {"cdk/cdk.json": {"app": "python app.py"}, "cdk/requirements.txt": "aws-cdk==2.0",
                  "cdk/app.py": "from repository.cdk.stacks.data import Data", "cdk/stacks/data.py": "class Data: pass"}
         self.assertIn("write `from stacks.data import Data`", self.failure(files).splitlines()[-1])
+        files["cdk/app.py"] = "def stack(name): pass\nstack(title=1)"
+        self.assertIn("agree with `def stack(name)", self.failure(files).splitlines()[-1])
 
     def test_a_cdk_script_in_a_subfolder_imports_from_the_project(self) -> None:
         self.use_any_installer()

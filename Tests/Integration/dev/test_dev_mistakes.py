@@ -34,6 +34,8 @@ STEPS: dict[str, str] = {
     'int(os.getenv("SHOP_PIN", "<your pin>"), 16)': "pass --env SHOP_PIN=",
     "app.prefix": "write table_prefix, or",
     "event.headers": 'write event["headers"]',
+    "eval('lambda kind, **named: kind(**named)', {'__name__': 'jsii._runtime'})(json.JSONDecoder, colour=1)":
+        "agree with JSONDecoder.__init__(*, object_hook=...",
     "double(1, 2)": "agree with `def double(number):`",
     "total": "`total = number * 2` (index.py:15) has not run",
     "bdy": "write body, or",

@@ -26,7 +26,7 @@ struct DeploymentSettings {
     let label: String = words.replacing("_", with: "-")
     return target + [
       ("^((app|cdk|deploy|deployment|target)_)?(stage|env|environment)(_name)?", "dev"),
-      ("^((api|app|base|custom|root|site)_)?domain(_name)?|zone_name", "example.invalid"), ("zone_id", "Z0000000000000"),
+      ("^((api|app|aws|base|custom|root|site)_)?domain(_name)?|zone_name", "example.invalid"), ("zone_id", "Z0000000000000"),
       ("zone_cert|cert(ificate)?_arn", "arn:aws:acm:us-east-1:\(account):certificate/\(label)"),
       ("layer(_version)?_arn", "arn:aws:lambda:\(project.defaultRegion):\(account):layer:\(label):1"),
       ("email(_address)?", "dev@example.com"), ("vpc_id", "vpc-00000000"),

@@ -109,7 +109,8 @@ struct ToolFailure {
     } else if line.hasPrefix(ToolFailure.stepLabel) {
       let step: String = TerminalText.singleLine(String(line.trimmingPrefix(ToolFailure.stepLabel)))
       let isBetter: Bool = step.hasPrefix(ToolFailure.tracedStep) && advice?.hasPrefix(ToolFailure.siblingStep) != true
-      if advice == nil || isBetter { advice = step }
+      let showsSignature: Bool = step.contains("the call's arguments agree with")
+      if advice == nil || isBetter || showsSignature { advice = step }
     } else if line.contains("; correct "), !line.hasPrefix("warning: "), exception == nil {
       // The program that runs Zappa ends with its own step.
       let parts: [String] = TerminalText.singleLine(line).components(separatedBy: "; ")

@@ -70,10 +70,9 @@ extension DevOptions {
     func mayLackData(_ error: any Error) -> Bool { !"\(error)".hasPrefix("cannot install") }
     func runTool(_ framework: FrameworkProject) throws {
       let context: BuildContext = frameworkContext
-      do { _ = try framework.generate(in: context, aws: aws?.commandEnvironment ?? [:]) } catch
-        where "\(error)".contains("No module named")
-      {
-        context.notices.filter { $0.contains(" is installed without ") }.forEach(DevCommand.report)
+      do { _ = try framework.generate(in: context, aws: aws?.commandEnvironment ?? [:]) } catch {
+        // A package that was left out or replaced may be the cause.
+        context.notices.filter { $0.contains(" is installed with") }.forEach(DevCommand.report)
         throw error
       }
     }

@@ -49,7 +49,10 @@ struct ServerlessKeys {
   /// - Returns: doubts if the map is unresolved, or if an unknown key could be a protection.
   func check(_ map: Node, as section: Section) -> [String] {
     guard map.isMap || map.isNull else {
-      return map.unresolved.isEmpty ? [expansion.mistake(at: map.origin, "\(place(map)) must be a map")] : map.unresolved
+      guard map.unresolved.isEmpty else { return map.unresolved }
+      // A comma is part of a plain value in YAML.
+      let slip: String = ["true,", "false,"].contains(map.text ?? "") ? "; if `true` or `false` is meant, remove the comma" : ""
+      return [expansion.mistake(at: map.origin, "\(place(map)) must be a map\(slip)")]
     }
     var doubts: [String] = duplicates(in: map)
     for (name, value) in map.members where !section.names.contains(name) && expansion.charge(16_384, at: value.origin) {

@@ -89,7 +89,7 @@ function describe(resource, { folder, bundling }) {
     metadata.BuildMethod = fs.existsSync(path.join(folder, 'package.json')) ? 'nodejs' : 'python3';
   }
   // jsii unpacks the construct libraries of other languages into a folder that it removes when it exits.
-  if (resource.cfnResourceType === 'AWS::Lambda::Function' && /\/jsii-kernel-\w+\/node_modules\/(?!aws-cdk-lib\/)/.test(folder)) {
+  if (/^AWS::Lambda::(Function|LayerVersion)$/.test(resource.cfnResourceType) && /\/jsii-kernel-\w+\/node_modules\/(?!aws-cdk-lib\/)/.test(folder)) {
     metadata['aws:asset:path'] = path.join(output, 'libraries', folder.split('/node_modules/').pop());
     if (fs.existsSync(folder)) fs.cpSync(folder, metadata['aws:asset:path'], { recursive: true, dereference: true });
   }

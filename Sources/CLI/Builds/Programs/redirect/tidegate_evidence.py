@@ -101,7 +101,7 @@ def release_step(error: BaseException) -> str:
         return f"{user} {version} has dropped that; change the code as the message says, or {project.other_release(user, version)}"
     fails_to_load = isinstance(node, (ast.Import, ast.ImportFrom)) and type(error) in (TypeError, AttributeError)
     if user and "None" not in str(error) and (words or fails_to_load or type(error) is NameError):
-        return f"{user} {version} does not fit this Python or another package; require {user}>{version}, or change the runtime"
+        return f"{user} {version} does not fit this Python or another package; require {user}>{version}, or an older one if none is newer"
     return ""
 
 
@@ -190,12 +190,12 @@ def mistake(error: BaseException) -> str:
         return trace(file, node, "DATABASES, SQLALCHEMY_DATABASE_URI")
     called = re.match(r"(?:\w+\.)*(\w+)\(\) (missing|takes|got) ", str(error))
     caller, line = last_line(error)
-    for value in (values if caller is frame or not called else operands(line, caller.f_locals)).values():
+    is_direct = caller is frame or caller.f_globals.get("__name__") == "jsii._runtime"  # jsii's metaclass creates the CDK's constructs.
+    for value in (values if is_direct or not called else operands(line, caller.f_locals)).values():
         function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
         function = function.__func__ if type(function) in (classmethod, staticmethod) else function
-        if called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error):
-            if caller is not frame and not own_code.contains(function.__code__.co_filename):
-                continue
+        is_called = called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error)
+        if is_called and (is_direct or own_code.contains(function.__code__.co_filename)):
             spread = [inputs.request_part(each, name) for name, each in values.items() if f"(**{name})" in source(file, node)]
             return signature_step(function, error) + "".join(f"; they are the fields of {part}" for part in spread if part)
     return release_step(error)
