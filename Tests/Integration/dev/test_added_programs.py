@@ -4,7 +4,8 @@ import socket
 
 from support.harness import free_port
 from support.registries import BuildCase
-from support.serverless import Dev, command, get, write
+from support.serverless import Dev, command, get, template, write
+from test_build import python
 
 CODE = "exports.main = async () => ({statusCode: 200, body: process.env.WORD});"
 JWT = {"authorizers": {"users": {"issuerUrl": "https://issuer.example.test", "audience": "shop", "identitySource": "$request.header.A"}}}
@@ -42,6 +43,23 @@ class AddedPrograms(BuildCase):
         with socket.create_server(("127.0.0.1", port + 1)), Dev(self.folder, environment=self.environment, port=port) as dev:
             self.assert_body(dev, "shop")
             self.assertIn("starting again without a/serverless.js", dev.process.output)
+
+    def test_the_other_application_keeps_its_parameters_and_its_undeclared_table(self):
+        (self.folder / "z/serverless.yml").unlink()
+        source = "import boto3\ndef handler(*_):\n    boto3.resource('dynamodb').Table('items').update_item(Key={'id': 'a'})"
+        source += "\n    return 'ok'"
+        table = {"Type": "AWS::DynamoDB::Table", "Properties": {"BillingMode": "PAY_PER_REQUEST", "TableName": "other",
+                 "AttributeDefinitions": [{"AttributeName": "k", "AttributeType": "S"}],
+                 "KeySchema": [{"AttributeName": "k", "KeyType": "HASH"}]}}
+        write(self.folder, {"z/template.yaml": {**template(Hello=python(Timeout=60)), "Parameters": {"Env": {"Type": "String"}}},
+                            "z/src/index.py": source, **program("a", service("till") | {"resources": {"Resources": {"T": table}}})})
+        with Dev(self.folder, "--parameter", "Env=b", environment=self.environment, port=free_port(2)) as dev:
+            self.assertEqual(dev.get("/hello").status, 200, dev.process.output)
+            self.assertEqual(get(dev.port + 1, "/hello", host="localhost").body, b"till")
+
+    def test_an_application_without_settings_is_named(self):
+        dev = self.serve({"z/app.py": "from chalice import Chalice\napp = Chalice(app_name='a')", **program("a", service("till"))})
+        self.assertIn("to serve one more application, create z/.chalice/config.json", dev.process.output)
 
     def test_no_program_is_added_if_calls_go_to_another_server(self):
         with Dev(self.folder, "--env", "AWS_ENDPOINT_URL=http://127.0.0.1:9", environment=self.environment) as dev:

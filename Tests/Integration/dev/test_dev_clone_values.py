@@ -17,9 +17,16 @@ class Values(BuildCase):
                       "api/template.yaml": application(A={"Fn::ImportValue": "shop-login-Group"})})
         with Dev(self.folder / "api") as dev:
             self.assertEqual(seen(dev, "A"), ["admins"])
+            self.assertIn("differs only in its stack's name", dev.process.output)
         write(self.folder, {"shared/other.yaml": shared})
         with Dev(self.folder / "api") as dev:
             self.assertEqual(seen(dev, "A"), ["shop-login-group"])
+
+    def test_an_export_that_is_imported_by_its_name_stands_for_no_other(self):
+        users = {**template(Log={"Type": "AWS::Logs::LogGroup"}), "Outputs": {"A": {"Value": "admins", "Export": {"Name": "users-group"}}}}
+        api = application(A={"Fn::ImportValue": "users-group"}, B={"Fn::ImportValue": "orders-group"})
+        dev = self.serve({"users/template.yaml": users, "api/template.yaml": api})
+        self.assertIn(b"--value orders-group=", dev.get("/hello").body)
 
     def test_exported_functions_with_one_logical_id_stay_apart(self):
         files, apis = {}, {}
@@ -76,8 +83,8 @@ class Values(BuildCase):
 
     def test_an_api_whose_plan_and_domain_were_made_by_hand_gets_a_key_and_an_option(self) -> None:
         api = {"Auth": {"ApiKeyRequired": True}, "Domain": {"DomainName": {"Ref": "Host"}, "CertificateArn": "arn"}}
-        dev = self.serve({"template.yaml": {**template(Hello=function(kind="Api", InlineCode=CODE, Timeout=60)), "Globals": {"Api": api},
-                                            "Parameters": {"Host": {"Type": "String"}}}})
+        resources = template(Hello=function(kind="Api", InlineCode=CODE, Timeout=60), Unattached={"Type": "AWS::ApiGateway::UsagePlan"})
+        dev = self.serve({"template.yaml": {**resources, "Globals": {"Api": api}, "Parameters": {"Host": {"Type": "String"}}}})
         key = re.findall(r"x-api-key: (\w+)", dev.process.output)[0]
         self.assertEqual([dev.get("/Prod/hello", fields).status for fields in ([], [("x-api-key", key)])], [403, 200])
         self.assertIn("pass `--parameter Host=...`", dev.process.output)

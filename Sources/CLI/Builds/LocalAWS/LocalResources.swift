@@ -19,7 +19,8 @@ public final class LocalResources {
 
   public init(_ aws: LocalAWS) { self.aws = aws }
 
-  public func apply(_ resource: DataResource) -> Outcome {
+  /// - Parameter isAdded: whether it belongs to an added program. The other application's undeclared resources are still created then.
+  public func apply(_ resource: DataResource, isAdded: Bool = false) -> Outcome {
     let subject: String = "the \(resource.label) \(Shown.text(resource.logicalID))"
     var outcome: Outcome = Outcome(resource: resource)
     if let name = resource.unresolved.first {
@@ -37,7 +38,7 @@ public final class LocalResources {
     // An edit must not wait for another attempt to install the server.
     guard !aws.server.hasFailed else { return outcome }
     do throws(FunctionError) {
-      let result: JSONValue = try aws.server.call("apply", resource.request)
+      let result: JSONValue = try aws.server.call("apply", resource.request.setting("added", .bool(isAdded)))
       for member in result["values"]?.objectValue ?? [] { outcome.attributes[member.name] = member.value.stringValue }
       if let reason = result["message"]?.stringValue {
         let advice: String = aws.target == .local ? "; --reset deletes all local data and creates it again" : ""

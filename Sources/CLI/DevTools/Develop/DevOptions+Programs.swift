@@ -75,10 +75,16 @@ extension DevOptions {
   /// - Returns: the reason for each optional program that was removed.
   private func removeUnfitPrograms(from files: inout [String]) -> [String] {
     let others: [String] = hasAddedPrograms ? files.filter { !optionalPrograms.contains($0) } : []
-    let first: [ProjectStack] = others.compactMap { try? ProjectStack($0, options: project) }
+    // An option may be meant for another application.
+    var common: ProjectOptions = project
+    common.values.merge(project.parameters) { $1 }
+    common.parameters = project.parameters.filter { $0.key == "stage" }
+    common.code = [:]
+    common.commands = [:]
+    let first: [ProjectStack] = others.compactMap { try? ProjectStack($0, options: common) }
     var reasons: [String] = []
     for program in files.filter(optionalPrograms.contains) {
-      guard let stack = try? ProjectStack(program, options: project) else { continue }
+      guard let stack = try? ProjectStack(program, options: common) else { continue }
       var obstacles: [String] = stack.definition.findings.filter(\.stopsDevelopment).map(\.commandLineDescription)
       if obstacles.isEmpty, let shared = DevOptions.ambiguity(of: stack, besides: first) {
         obstacles = ["\(Shown.text(program)): another application also has \(shared); \(DevOptions.stepToServe(program))"]

@@ -65,7 +65,7 @@ final class DevSession: DevelopmentSession {
     if let match = functions.first(where: { $0.definition.name == wanted }) ?? functions.first(where: { $0.logicalID == wanted }) {
       return match.definition.name
     }
-    let known: String = (functions.map(\.logicalID) + options.functions.keys).sorted().joined(separator: ", ")
+    let known: String = Set(functions.map(\.logicalID) + options.functions.keys).sorted().joined(separator: ", ")
     throw CompileFault(faults: ["--debug: there is no function \(Shown.text(wanted))" + (known.isEmpty ? "" : "; choose one of \(known)")])
   }
 
@@ -104,8 +104,12 @@ final class DevSession: DevelopmentSession {
     defer { load(custom, isStart: isStart) }
     let services = ServiceListing(
       declared: project?.serviceResources ?? [], directory: compiled.deployments.services, region: options.project.region)
-    var keys: [String] = reader.keys.map { "Usage plan \($0.plan): x-api-key: \($0.value)" }
-    if project?.apisWithoutPlan.isEmpty == false { keys.append("Usage plan dev: x-api-key: \(options.apiKey(named: "dev"))") }
+    let addsPlan: Bool = project?.apisWithoutPlan.isEmpty == false
+    // The key of a plan without stages opens nothing, and would be mistaken for that of the added plan.
+    var keys: [String] = reader.keys.filter { !addsPlan || !$0.plan.stages.isEmpty }.map {
+      "Usage plan \($0.plan.name): x-api-key: \($0.value)"
+    }
+    if addsPlan { keys.append("Usage plan dev: x-api-key: \(options.apiKey(named: "dev"))") }
     let sections: [[String]] = [
       warnings(compiled), custom.warnings, project?.notices ?? [], routes(compiled), functions(compiled), schedules(compiled),
       keys.isEmpty ? [] : [""] + keys,

@@ -174,7 +174,7 @@ public struct InvokeCommand {
       let choices: String = matches.compactMap(\.names.last).joined(separator: " or ")
       throw CompileFault(faults: ["several stacks have a function \(Shown.text(name)); write \(choices)"])
     }
-    let known: String = catalog.targets.map { $0.names[0] }.sorted().joined(separator: ", ")
+    let known: String = Set(catalog.targets.map { $0.names[0] }).sorted().joined(separator: ", ")
     throw CompileFault(faults: [
       "there is no function \(Shown.text(name)); " + (known.isEmpty ? "none is declared" : "choose one of \(known)")
     ])

@@ -209,6 +209,11 @@ struct ProjectSearch {
     } else if let file = unread.first {
       NodeCommands.complain("warning: a template that cannot be read is skipped; `\(command) \(ExternalCommand([file]))` shows why")
     }
+    if !groups.isEmpty, takesSample, groups.joined().allSatisfy(TemplateFile.isProgram) {
+      for defaults in folders.compactMap(DefaultSettings.init).prefix(5) {
+        NodeCommands.complain("warning: to serve one more application, create \(Shown.text(defaults.marker)) with \(defaults.text)")
+      }
+    }
     if groups.isEmpty, isComplete, takesSample {
       let sampled: [String] = folders.flatMap(SampleFiles.absentMarkers)
       let absent: [String] = sampled.isEmpty ? folders.compactMap(DefaultSettings.init).map(\.marker) : sampled

@@ -41,9 +41,9 @@ final class ProjectStacks {
   }
 
   /// A key for each usage plan. It is an additional one, so that no key of the template or of the user is printed.
-  var keys: [(plan: String, value: String)] {
+  var keys: [(plan: PlanProperties, value: String)] {
     stacks.flatMap { stack in
-      stack.definition.plans.compactMap { plan in stack.settings.values[plan.name + ".Key"].map { (plan.name, $0) } }
+      stack.definition.plans.compactMap { plan in stack.settings.values[plan.name + ".Key"].map { (plan, $0) } }
     }
   }
 
@@ -279,7 +279,8 @@ final class ProjectStacks {
         continue
       }
       resource.mistakes = stack.inventory.mistakes
-      let outcome: LocalResources.Outcome = resources.apply(resource)
+      let isAdded: Bool = options.hasAddedPrograms && options.optionalPrograms.contains(stack.settings.template)
+      let outcome: LocalResources.Outcome = resources.apply(resource, isAdded: isAdded)
       outcomes.append(outcome)
       values += outcome.values
     }

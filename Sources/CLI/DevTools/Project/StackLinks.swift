@@ -71,6 +71,12 @@ struct StackLinks {
       for scheme in stacks.compactMap({ $0.inventory.authorizers[name] }) { values[name + ".Scheme"] = scheme.text() }
       guard let wanted = stack.offerName(of: source), let offer = StackOffers.find(wanted, among: offers, for: own).first else { continue }
       let file: String = Shown.text(stacks[offer.index].settings.template)
+      if offers[offer.index].exactValue(wanted) == nil, !wanted.hasPrefix("function:") {
+        // A template that imports this export under its real name means another stack.
+        let names: [String] = Array(needs.values) + stack.settings.values.keys
+        if names.contains(where: { offers[offer.index].exactValue($0) == offer.value }) { continue }
+        warnings.append("\(Shown.text(name)) gets the export of \(file) that differs only in its stack's name; set it with --value")
+      }
       if wanted != source { warnings.append("the parameter \(Shown.text(name)) gets the output of \(file); set it with --parameter") }
       var provider: LocalValues = LocalValues(stacks[offer.index])
       let text: String = provider.filling(.string(offer.value)).stringValue ?? ""

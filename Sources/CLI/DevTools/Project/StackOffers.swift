@@ -27,6 +27,8 @@ struct StackOffers {
     }
   }
 
+  func exactValue(_ name: String) -> String? { values[name] }
+
   /// The name under which this stack would have that function.
   func stackName(declaring function: some StringProtocol) -> String? {
     functionEndings.filter { function.hasSuffix($0) }.map(\.count).max().map { String(function.dropLast($0)) }

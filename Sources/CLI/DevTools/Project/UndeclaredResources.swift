@@ -80,7 +80,7 @@ struct UndeclaredResources {
   /// - Returns: its ARN.
   private mutating func createQueue(_ id: String, of stack: ProjectStack) -> String? {
     let entry: StackInventory.Entry = StackInventory.Entry(logicalID: id, type: NamedResource.Kind.queue.rawValue, properties: [:])
-    guard let outcome = DataResource(entry, stack: stack.settings.name).map(resources.apply) else { return nil }
+    guard let outcome = DataResource(entry, stack: stack.settings.name).map({ resources.apply($0) }) else { return nil }
     outcomes.append(outcome)
     return outcome.attributes["Arn"]
   }

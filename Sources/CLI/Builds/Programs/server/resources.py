@@ -181,9 +181,9 @@ def check_states(name: str, part: dict[str, Any]) -> dict[str, Any]:
 
 def apply(request: dict[str, Any]) -> dict[str, Any]:
     """A resource whose update fails stays in use. One that was deleted is created again."""
-    if request["type"] == "AWS::DynamoDB::Table":
+    if request["type"] == "AWS::DynamoDB::Table" and not request.get("added"):
         SETTINGS["declares_tables"] = True
-    if request["type"] == "AWS::S3::Bucket" and not request.get("keep"):
+    if request["type"] == "AWS::S3::Bucket" and not request.get("keep") and not request.get("added"):
         SETTINGS["declares_buckets"] = True
     for trigger in ("UserMigration", "CustomEmailSender", "CustomSMSSender"):
         if trigger in (request["properties"].get("LambdaConfig") or {}) and not SETTINGS["upstream"]:
