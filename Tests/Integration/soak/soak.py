@@ -21,17 +21,6 @@ LOG_ENTRIES = 4096
 LOG_WRITERS = ("deploy_api", "deploy_stack", "reload", "aws_key", "stream")
 # The nodes' databases are counted so often in a run.
 COUNTS = 40
-# All nodes record and exchange their recent traffic at multiples of this many seconds (TrafficRecorder.interval).
-RECORDING_SECONDS = 2
-SHORT_BATCH_SECONDS = 0.3
-
-
-def wait_for_recording(site):
-    """That work depends on earlier batches, and costs several times as much as a short one. It is measured as part of `idle`."""
-    remaining = -time.time() % RECORDING_SECONDS
-    if remaining < SHORT_BATCH_SECONDS:
-        time.sleep(remaining)
-        site.probe.wait_until_quiet()
 
 
 class Run:
@@ -69,7 +58,6 @@ class Run:
         for turn in itertools.count():
             began, cpu = time.monotonic(), self.cpu()
             for site, name in itertools.product(self.sites, KINDS):
-                wait_for_recording(site)
                 self.write(run_batch(site, name, turn))
             if time.monotonic() >= count_due:
                 count_due += seconds / COUNTS
