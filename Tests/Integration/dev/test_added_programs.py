@@ -4,7 +4,7 @@ import socket
 
 from support.harness import free_port
 from support.registries import BuildCase
-from support.serverless import Dev, command, get, template, write
+from support.serverless import Dev, command, function, get, template, write
 from test_build import python
 
 CODE = "exports.main = async () => ({statusCode: 200, body: process.env.WORD});"
@@ -56,6 +56,16 @@ class AddedPrograms(BuildCase):
         with Dev(self.folder, "--parameter", "Env=b", environment=self.environment, port=free_port(2)) as dev:
             self.assertEqual(dev.get("/hello").status, 200, dev.process.output)
             self.assertEqual(get(dev.port + 1, "/hello", host="localhost").body, b"till")
+
+    def test_the_stage_of_a_template_is_no_parameter_of_it_when_no_program_is_served(self):
+        (self.folder / "z/serverless.yml").unlink()
+        write(self.folder, {"z/template.yaml": template(Hello=function(kind="Api", InlineCode=CODE, Handler="index.main", Timeout=20))})
+        port = free_port(2)
+        for source in (program("a", service("till")), {"a/serverless.js": "module.exports = {service: absent, provider: {}}"}):
+            write(self.folder, source)
+            with socket.create_server(("127.0.0.1", port + 1)), \
+                    Dev(self.folder, "--stage", "Prod", environment=self.environment, port=port) as dev:
+                self.assertEqual(dev.get("/hello").status, 200)
 
     def test_an_application_without_settings_is_named(self):
         dev = self.serve({"z/app.py": "from chalice import Chalice\napp = Chalice(app_name='a')", **program("a", service("till"))})

@@ -17,7 +17,8 @@ extension DevOptions {
     guard let folder = TemporaryFolder(prefix: "tidegate-evaluate") else { throw FunctionError("cannot create a temporary folder") }
     defer { withExtendedLifetime(folder) {} }
     let context: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: folder.path) { NodeCommands.complain($0) }
-    project.parameters["stage"] = project.parameters["stage"] ?? stage
+    // `--stage` is meant for the other application, which may have no such parameter.
+    if !hasAddedPrograms { project.parameters["stage"] = project.parameters["stage"] ?? stage }
     if isCompose {
       try project.evaluatePrograms([main], in: context)
       do { services = try ComposedService.all(in: main, options: project) { NodeCommands.complain("warning: " + $0) } } catch {

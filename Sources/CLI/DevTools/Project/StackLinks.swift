@@ -74,7 +74,9 @@ struct StackLinks {
       if offers[offer.index].exactValue(wanted) == nil, !wanted.hasPrefix("function:") {
         // A template that imports this export under its real name means another stack.
         let names: [String] = Array(needs.values) + stack.settings.values.keys
-        if names.contains(where: { offers[offer.index].exactValue($0) == offer.value }) { continue }
+        let prefix: String = stacks[offer.index].settings.name
+        let alike: [String] = names.filter { $0.hasPrefix(prefix) && wanted.hasSuffix($0.dropFirst(prefix.count)) }
+        if alike.contains(where: { offers[offer.index].exactValue($0) == offer.value }) { continue }
         warnings.append("\(Shown.text(name)) gets the export of \(file) that differs only in its stack's name; set it with --value")
       }
       if wanted != source { warnings.append("the parameter \(Shown.text(name)) gets the output of \(file); set it with --parameter") }

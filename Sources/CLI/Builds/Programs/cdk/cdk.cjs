@@ -89,7 +89,8 @@ function describe(resource, { folder, bundling }) {
     metadata.BuildMethod = fs.existsSync(path.join(folder, 'package.json')) ? 'nodejs' : 'python3';
   }
   // jsii unpacks the construct libraries of other languages into a folder that it removes when it exits.
-  if (/^AWS::Lambda::(Function|LayerVersion)$/.test(resource.cfnResourceType) && /\/jsii-kernel-\w+\/node_modules\/(?!aws-cdk-lib\/)/.test(folder)) {
+  const hasCode = /^AWS::Lambda::(Function|LayerVersion)$/.test(resource.cfnResourceType);
+  if (hasCode && /\/jsii-kernel-\w+\/node_modules\/(?!aws-cdk-lib\/)/.test(folder)) {
     metadata['aws:asset:path'] = path.join(output, 'libraries', folder.split('/node_modules/').pop());
     if (fs.existsSync(folder)) fs.cpSync(folder, metadata['aws:asset:path'], { recursive: true, dereference: true });
   }
