@@ -144,6 +144,10 @@ const unsigned char *const tg_program_python_project = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_project.py"
   , 0};
 
+const unsigned char *const tg_program_python_mistakes = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_mistakes.py"
+  , 0};
+
 const unsigned char *const tg_program_python_packages = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_packages.py"
   , 0};

@@ -39,6 +39,7 @@ extern const unsigned char *_Nonnull const tg_program_python_hints;
 extern const unsigned char *_Nonnull const tg_program_python_own_code;
 extern const unsigned char *_Nonnull const tg_program_python_inputs;
 extern const unsigned char *_Nonnull const tg_program_python_project;
+extern const unsigned char *_Nonnull const tg_program_python_mistakes;
 extern const unsigned char *_Nonnull const tg_program_python_packages;
 extern const unsigned char *_Nonnull const tg_program_python_services;
 extern const unsigned char *_Nonnull const tg_program_lambda_python;

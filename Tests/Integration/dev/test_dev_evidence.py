@@ -32,6 +32,9 @@ def second(body):
     return KEY, body, row.name
 def signature(body):
     shelf.Shelf(colour=1)
+def conflicting(body):
+    shelf.Door(name="a",
+               lock_mode="strict")
 def removed(body):
     from shelf import drawer; drawer()
 def outdated(body):
@@ -257,6 +260,8 @@ def handler(event, context):
 """
 SHELF: str = """class Shelf:
     def __init__(self, width, token="hunter2"): pass
+class Door:
+    def __init__(self, name, lock_mode, key_plan=None, door_width=1): raise RuntimeError("lockMode needs the key plan Plus")
 def load(path): return {"statusCode": 404, "body": "No file " + path}
 def load_page(): return {"statusCode": 404, "body": '{"statusCode":404,"message":"Not found"}'}
 class Frame(list):
@@ -278,6 +283,7 @@ STEPS: dict[str, str] = {
     "innocent": "division by zero; correct",
     "second": "`row` is None",
     "signature": "Shelf.__init__(width, token=...), or require shelf<3 if",
+    "conflicting": "shelf.Door(...) refuses its arguments; as the message says, change or remove lock_mode, or add key_plan\n",
     "removed": "shelf 3.1 has no drawer there; require shelf<3 if",
     "outdated": "require elder>1.0",
     "renamed": "helpers.py has no load_user, write load_users",

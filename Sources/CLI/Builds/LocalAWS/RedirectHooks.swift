@@ -11,6 +11,7 @@ public enum RedirectHooks {
     "tidegate_own_code.py": String(cString: tg_program_python_own_code),
     "tidegate_evidence.py": String(cString: tg_program_python_evidence),
     "tidegate_inputs.py": String(cString: tg_program_python_inputs),
+    "tidegate_mistakes.py": String(cString: tg_program_python_mistakes),
     "tidegate_packages.py": String(cString: tg_program_python_packages),
     "tidegate_project.py": String(cString: tg_program_python_project),
     "tidegate_services.py": String(cString: tg_program_python_services),

@@ -69,6 +69,15 @@ final class DevSession: DevelopmentSession {
     throw CompileFault(faults: ["--debug: there is no function \(Shown.text(wanted))" + (known.isEmpty ? "" : "; choose one of \(known)")])
   }
 
+  /// Several templates can have a function with the logical id that `--debug` names.
+  private var debuggingWarnings: [String] {
+    let functions: [StackDefinition.Function] = reader.stacks.flatMap(\.definition.functions)
+    let names: [String] = functions.filter { $0.logicalID == options.debugged }.map(\.definition.name)
+    guard names.count > 1, !functions.contains(where: { $0.definition.name == options.debugged }) else { return [] }
+    let others: String = names.dropFirst().map { Shown.text($0) }.joined(separator: " or ")
+    return ["warning: --debug applies to \(Shown.text(names[0])); for another function with that logical id, pass \(others)"]
+  }
+
   func beginReload() -> () -> Void {
     let edits: UInt64 = watcher.beginReload()
     return { [watcher] in watcher.endReload(edits) }
@@ -111,7 +120,8 @@ final class DevSession: DevelopmentSession {
     }
     if addsPlan { keys.append("Usage plan dev: x-api-key: \(options.apiKey(named: "dev"))") }
     let sections: [[String]] = [
-      warnings(compiled), custom.warnings, project?.notices ?? [], routes(compiled), functions(compiled), schedules(compiled),
+      warnings(compiled), custom.warnings + debuggingWarnings, project?.notices ?? [], routes(compiled), functions(compiled),
+      schedules(compiled),
       keys.isEmpty ? [] : [""] + keys,
       services.lines(compiled.deployments.apis, local: reader),
       poolUsers(compiled.deployments.apis.flatMap(\.stages).map(\.plan)),

@@ -119,7 +119,8 @@ def next_step(text: str, code: str) -> str:
     step = assignment = cause = ""
     with contextlib.suppress(Exception):
         import tidegate_evidence as evidence
-        step = inputs.absence(exceptions[text]) or evidence.mistake(exceptions[text])
+        from tidegate_mistakes import mistake
+        step = inputs.absence(exceptions[text]) or mistake(exceptions[text])
         if step:
             return str(step)
     with contextlib.suppress(Exception):

@@ -1,204 +1,27 @@
 """Derives a next step from the state of the failed code. It runs none of that code, and shows types and keys, but no values."""
 import ast
-import builtins
-import difflib
 import inspect
 import linecache
 import os
 import re
-import sys
 import traceback
-from importlib.machinery import PathFinder
 from typing import Any
 
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
 import tidegate_tracing as tracing
-from tidegate_packages import content_step, extra_step, innermost, last_line, mismatch_step
-from tidegate_tracing import bindings, lookup_step, quoted, raise_step, source, statement, statements, suppliers, trace, unbound_step
+from tidegate_mistakes import failed_statement, mistake, operands, refusal_step, similar
+from tidegate_packages import content_step, innermost, mismatch_step
+from tidegate_tracing import bindings, lookup_step, quoted, raise_step, source, statement, suppliers, trace
 
-UNKNOWN: object = object()
 RAISED_STEP: str = "the code raises this itself; meet the condition that it checks before that line"
-
-
-def operands(code: str, scope: "dict[str, Any]") -> "dict[str, Any]":
-    """The values of the statement's names, and of chains such as `self.row["id"]`."""
-    found = {}
-    link = r"""(?:\[|\.get\()["']([^"']+)["'][\])]|\.(\w+)|\[(\w+)\]"""
-    for name, chain, *_ in re.findall(rf"""(?<![\w."'])(\w+)\b(?! ?=[^=])((?:{link})*)""", code):
-        value = found[name] = scope.get(name, UNKNOWN)
-        for part in re.finditer(link, chain):
-            name += part[0]
-            if part[2]:
-                value = inspect.getattr_static(value, part[2], UNKNOWN)
-            elif part[3]:
-                key = int(part[3]) if part[3].isdigit() else scope.get(part[3])
-                items = dict(enumerate(value)) if type(value) in (list, tuple) else value
-                value = items.get(key, UNKNOWN) if type(items) is dict and type(key) in (str, int) else UNKNOWN
-            else:
-                value = dict.get(value, part[1], UNKNOWN if part[0][0] == "[" else None) if type(value) is dict else UNKNOWN
-            found[name] = value
-    # A property's value is not known without running it.
-    return {name: value for name, value in found.items() if value is not UNKNOWN and not inspect.isdatadescriptor(value)}
-
-
-def failed_statement(error: BaseException) -> "tuple[Any, str, Any]":
-    """The innermost frame of the project's code, with its file and its statement."""
-    frame, number = [each for each in traceback.walk_tb(error.__traceback__) if own_code.contains(each[0].f_code.co_filename)][-1]
-    return frame, frame.f_code.co_filename, statement(frame.f_code.co_filename, number)
 
 
 def own_calls(error: BaseException) -> "list[tuple[str, Any]]":
     """The file and the statement of the project's three innermost frames, with the failed one last."""
     lines = [(frame.f_code.co_filename, number) for frame, number in traceback.walk_tb(error.__traceback__)]
     return [(path, statement(path, number)) for path, number in lines if own_code.contains(path)][-3:]
-
-
-def similar(wanted: str, names: "list[str]") -> str:
-    """The name that was misspelled, or else those that have it as a part."""
-    public = [each for each in names if not each.startswith("_") and each != wanted]
-    longer = [each for each in public if f"_{wanted}_".lower() in f"_{each}_".lower()]
-    return " or ".join(difflib.get_close_matches(wanted, public, 1, 0.8) or longer[:3])
-
-
-def import_step(name: str, file: str) -> str:
-    """For a name that the project defines elsewhere, or that is in a module which this file imports from."""
-    homes = [each["__name__"] for each in project.modules() if name in each and getattr(each[name], "__module__", "") == each["__name__"]]
-    imported = [each.module or "" for each in statements(file) if isinstance(each, ast.ImportFrom) and not each.level]
-    homes += [each for each in [*imported, name.lower()] if name in getattr(sys.modules.get(each), "__dict__", ())]
-    return f"write `from {homes[0]} import {name}`" if homes else ""
-
-
-def release_step(error: BaseException) -> str:
-    """For a module that lacks a name, and for a package that does not fit Python or another package."""
-    _, file, node = failed_statement(error)
-    user, version = project.release(innermost(error).f_code.co_filename)
-    words = re.match(r"(?:cannot import name|module) '([\w.]+)' (?:from|has no attribute) '([\w.]+)'", str(error))
-    if words:
-        name, module = words.groups() if isinstance(error, ImportError) else words.groups()[::-1]
-        members = getattr(sys.modules.get(module), "__dict__", {})
-        path = members.get("__file__") or getattr(error, "path", "") or ""
-        if isinstance(error, AttributeError) and PathFinder.find_spec(name, list(members.get("__path__", []))):
-            return f"add `import {module}.{name}`"
-        owner, installed = project.release(path)
-        near = similar(name, list(members)) or project.respelled_module(name, path)
-        edit = f"require {user}>{version}" if user else import_step(name, file) or near and "write " + near
-        is_imported = isinstance(node, ast.ImportFrom) and any(each.name == name and not each.asname for each in node.names)
-        if owner and not user and is_imported and not edit and len(project.definitions(rf"\b({name})\b")) == 1:
-            edit = "remove it from the import if nothing uses it"
-        if owner and owner != user and ".vendored" not in module:
-            step = f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{project.other_release(owner, installed)}"
-            return extra_step(path, name) or step
-        # Python 3.7 does not mention a circular import.
-        loading = re.search(rf"(?m)^(def |class )?{name}\b", "".join(linecache.getlines(path))) and isinstance(error, ImportError)
-        if own_code.contains(path) and loading and getattr(members.get("__spec__"), "_initializing", not members):
-            return f"because {own_code.shown(path)} imports this file before it defines {name}, move this import into a function"
-        if own_code.contains(path) and not re.search(rf"(?m)^[^#\n]*\b{name}\b", "".join(linecache.getlines(path))):
-            step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
-            return f"because {own_code.shown(path)} has no {name}, {step}"
-    if user and re.search(r"\b(is|was|been) (removed|moved|renamed|deprecated)|no longer supported", str(error)):
-        return f"{user} {version} has dropped that; change the code as the message says, or {project.other_release(user, version)}"
-    fails_to_load = isinstance(node, (ast.Import, ast.ImportFrom)) and type(error) in (TypeError, AttributeError)
-    if user and "None" not in str(error) and (words or fails_to_load or type(error) is NameError):
-        return f"{user} {version} does not fit this Python or another package; require {user}>{version}, or an older one if none is newer"
-    return ""
-
-
-def bytes_step(error: BaseException, values: "dict[str, Any]") -> str:
-    """For a library that calls decode() on a string. The project's code cannot remove that call."""
-    frame, line = last_line(error)
-    decoded = [id(value) for name, value in operands(line, frame.f_locals).items() if name + ".decode" in line]
-    entries = {f"{name}[{key!r}]": each for name, value in values.items() if type(value) is dict for key, each in value.items()}
-    given = [name for name, value in {**values, **entries}.items() if id(value) in decoded]
-    fact = f"{frame.f_code.co_name}() of {frame.f_globals.get('__name__')} needs bytes"
-    if given:
-        return f"{fact}; first convert `{given[0]}` with .encode()"
-    user, version = project.release(frame.f_code.co_filename)
-    return f"{fact}; if this line passes the string, convert it with .encode()" + (user and f", or else require {user}>{version}")
-
-
-def signature_step(function: "Any", error: BaseException) -> str:
-    code = function.__code__
-    if own_code.contains(code.co_filename):
-        start = next(each for each in statements(code.co_filename) if each.lineno >= code.co_firstlineno)
-        caller, line = last_line(error)
-        if not own_code.contains(caller.f_code.co_filename):
-            return f"make {quoted(code.co_filename, start)} take the arguments that {caller.f_globals['__name__']} passes in `{line[:80]}`"
-        return f"make the call's arguments agree with {quoted(code.co_filename, start)}"
-    parameters = [each.replace(annotation=each.empty, default=each.empty if each.default is each.empty else ...)
-                  for each in inspect.signature(function).parameters.values() if each.name not in ("self", "cls")]
-    step = f"make the call's arguments agree with {function.__qualname__}{inspect.Signature(parameters)}".replace("Ellipsis", "...")
-    if len(step) > 300:
-        step = step[:300].rpartition(", ")[0] + ", ...)"
-    owner, version = project.release(code.co_filename)
-    if not owner:
-        return step
-    if "unexpected keyword" in str(error):
-        return f"{step}, or {project.other_release(owner, version)}"
-    return f"{step}; if the code was written for another release than {owner} {version}, require that one"
-
-
-def builtin_step(error: BaseException, file: str, node: "Any", scope: "dict[str, Any]") -> str:
-    """A name such as `id` or `input` causes no NameError if its quotes or its assignment are missing, so a later line fails."""
-    for path, line in [(file, node), *suppliers(file, node, source(file, node))]:
-        maps = [each for each in ast.walk(line) if isinstance(each, ast.Dict) and not hasattr(line, "body")]
-        for name, number in [(part.id, part.lineno) for each in maps for part in [*each.keys, *each.values] if isinstance(part, ast.Name)]:
-            if name not in scope and f'value "<class {name!r}>' in str(error):
-                return f"because {own_code.shown(path)}:{number} holds Python's type {name}, write a value in place of `{name}`"
-            if name not in scope and inspect.isbuiltin(getattr(builtins, name, None)):
-                return f'because {name} is a function of Python in {quoted(path, line)}, write "{name}" there, or assign {name} first'
-    return ""
-
-
-def mistake(error: BaseException) -> str:
-    """For an unset variable or name, for incomplete settings of a database, and for a call that does not fit its function."""
-    frame, file, node = failed_statement(error)
-    scope = {**frame.f_globals, **frame.f_locals}
-    if isinstance(node, ast.ImportFrom) and node.level and "no known parent package" in str(error):
-        absolute = f"from {node.module} import" if node.module else "import"
-        return f"this file is in no package; write `{absolute}` for `from {'.' * node.level}{node.module or ''} import`"
-    if isinstance(error, KeyError) and innermost(error).f_globals.get("__name__") == "os":
-        # The other variables of this statement and of the file's top level would each fail at a further start.
-        certain = [node, *(each for each in statements(file) if isinstance(each, (ast.Assign, ast.AnnAssign)) and not each.col_offset)]
-        names = re.findall(r"""environ\[["'](\w+)["']\](?! ?=[^=]| if )""", " ".join(source(file, each) for each in certain))
-        names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
-        return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}{inputs.renaming(names)}"
-    if type(error) is UnboundLocalError and innermost(error) is frame:
-        return unbound_step(file, node, str(error).split("'")[1])
-    if type(error) is NameError and innermost(error) is frame:
-        name = str(error).split("'")[1]
-        assignments = [each for bound, each, _ in bindings(file) if bound == name and re.match(name + "[^.]", source(file, each))]
-        if assignments:
-            return f"{quoted(file, assignments[0])} has not run or is local to another function; set {name} before this line"
-        if import_step(name, file) and name not in sys.modules:
-            return f"{import_step(name, file)}, or define {name}"
-        if name in getattr(sys, "stdlib_module_names", ()) or name in sys.modules:
-            return f"add `import {name}`, or define that name" if name + "." in source(file, node) and name != "datetime" else ""
-        near = {"true": "True", "false": "False", "null": "None"}.get(name) or similar(name, list(scope))
-        return near and f"write {near}, or define {name}"
-    if "builtin_function_or_method" in str(error) or "<class 'type'>" in str(error):
-        return builtin_step(error, file, node, scope)
-    values = operands(source(file, node), scope)
-    if str(error) == "'str' object has no attribute 'decode'" and innermost(error) is not frame:
-        return bytes_step(error, values)
-    body = re.search(r"""\bloads\(((\w+)(?:\[|\.get\()["']body["'][\])])\)""", source(file, node))
-    if body and "not NoneType" in str(error) and values.get(body[1], "") is None and values[body[2]].get("httpMethod") == "GET":
-        return f"because this GET request has no body, write `loads({body[1]} or '{{}}')`, or send a JSON body"
-    is_in_backend = "NoneType" in str(error) and re.search(r"/db/backends/\w+/base.py", innermost(error).f_code.co_filename)
-    if is_in_backend or re.search(r"settings\.DATABASES|available database backend|attribute 'drivername'", str(error)):
-        return trace(file, node, "DATABASES, SQLALCHEMY_DATABASE_URI")
-    called = re.match(r"(?:\w+\.)*(\w+)\(\) (missing|takes|got) ", str(error))
-    caller, line = last_line(error)
-    is_direct = caller is frame or caller.f_globals.get("__name__") == "jsii._runtime"  # jsii's metaclass creates the CDK's constructs.
-    for value in (values if is_direct or not called else operands(line, caller.f_locals)).values():
-        function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
-        function = function.__func__ if type(function) in (classmethod, staticmethod) else function
-        is_called = called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error)
-        if is_called and (is_direct or own_code.contains(function.__code__.co_filename)):
-            spread = [inputs.request_part(each, name) for name, each in values.items() if f"(**{name})" in source(file, node)]
-            return signature_step(function, error) + "".join(f"; they are the fields of {part}" for part in spread if part)
-    return release_step(error)
 
 
 def access_step(error: BaseException, name: str, value: object, code: str) -> str:
@@ -374,7 +197,8 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
             return f"unless your code supplied that object for {call}, {mismatch}", "", cause
         return f"{inside}; unless the code needs another release, correct what it passes in {call}", "", cause
     default = package and (default_step(error, values, file, node) or content_step(error, values))
-    step = f"send a request that {quoted(file, node)} accepts" if is_refusal else project.attribute_step(error) or f"correct {call}"
+    step = project.attribute_step(error) or refusal_step(error, values, node) or f"correct {call}"
+    step = f"send a request that {quoted(file, node)} accepts" if is_refusal else step
     return project.member_step(error) or inputs.tagged("fallback", default + step), "", cause
 
 
