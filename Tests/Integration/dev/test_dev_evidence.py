@@ -35,6 +35,11 @@ def signature(body):
 def conflicting(body):
     shelf.Door(name="a",
                lock_mode="strict")
+def prefixed_member(body):
+    shelf.Door.wood()
+class Encoder(json.JSONEncoder): pass
+def inherited(body):
+    shelf.dump(Encoder)
 def removed(body):
     from shelf import drawer; drawer()
 def outdated(body):
@@ -261,11 +266,13 @@ def handler(event, context):
 SHELF: str = """class Shelf:
     def __init__(self, width, token="hunter2"): pass
 class Door:
+    from_wood = None
     def __init__(self, name, lock_mode, key_plan=None, door_width=1): raise RuntimeError("lockMode needs the key plan Plus")
 def load(path): return {"statusCode": 404, "body": "No file " + path}
 def load_page(): return {"statusCode": 404, "body": '{"statusCode":404,"message":"Not found"}'}
 class Frame(list):
     def __getattr__(self, name): return object.__getattribute__(self, name)
+def dump(cls): return cls(encoding="utf-8")
 def first(): pass
 def measure(size): return size["depth"]
 def config(name, default): return default
@@ -284,6 +291,8 @@ STEPS: dict[str, str] = {
     "second": "`row` is None",
     "signature": "Shelf.__init__(width, token=...), or require shelf<3 if",
     "conflicting": "shelf.Door(...) refuses its arguments; as the message says, change or remove lock_mode, or add key_plan\n",
+    "prefixed_member": "shelf.Door has no wood in shelf 3.1; write from_wood, or require shelf<3",
+    "inherited": "shelf creates Encoder (index.py), whose base class is from json.encoder; give it an __init__",
     "removed": "shelf 3.1 has no drawer there; require shelf<3 if",
     "outdated": "require elder>1.0",
     "renamed": "helpers.py has no load_user, write load_users",

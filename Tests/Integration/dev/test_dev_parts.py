@@ -36,6 +36,9 @@ class Parts(BuildCase):
     def test_chalice_inside_the_cdk_is_not_a_second_application(self) -> None:
         folder = self.project({"infra/cdk.json": {}, "infra/app.py": "from chalice.cdk import Chalice", "api/.chalice/config.json": {}})
         self.assertIn("infra/cdk.json has no `app` command", command("dev", folder=folder, environment=self.environment).stderr)
+        write(folder, {".chalice/config.json": "{"})
+        self.assertRegex(command("dev", folder=folder, environment=self.environment).stderr,
+                         "(?s)Chalice cannot load the project alone.*tidegate: .*infra/cdk.json has no `app` command")
 
     def test_an_application_that_cannot_load_does_not_stop_its_sibling(self) -> None:
         tools = self.cache / "tools"

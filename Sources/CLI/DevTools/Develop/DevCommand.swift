@@ -48,7 +48,8 @@ public enum DevCommand {
     let others: [String] = isSource ? ProjectOptions.documentFiles : ProjectOptions.serviceFiles + FrameworkProject.markers.map(\.name)
     if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) ?? variant(of: options) {
       let served: String = BuildFiles.shown(options.frameworks.first?.file ?? options.file ?? "")
-      report("Serving \(served); to serve \(source) instead, run `tidegate dev \(source)`")
+      let age: String = served == "cdk.out" ? ", which lacks any edit since it was synthesized" : ""
+      report("Serving \(served)\(age); to serve \(source) instead, run `tidegate dev \(source)`")
     }
     for (served, program) in given.file == nil ? servedFiles.compactMap(hiddenProgram) : [] {
       report("Serving \(ExternalCommand([served])); for the program beside it, run `tidegate dev \(ExternalCommand([program]))`")

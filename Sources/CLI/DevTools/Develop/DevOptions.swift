@@ -65,6 +65,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
         throw FunctionError("--aws-endpoint creates resources; to call AWS, pass --aws")
       }
     }
+    let given: DevOptions = self
     var search: ProjectSearch = ProjectSearch(
       options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll,
       completesDocument: !functions.isEmpty || !project.values.isEmpty, takesSample: takesSamples)
@@ -85,6 +86,12 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
     let unresolved: DevOptions = self
     do { try resolveFramework(isSearched: isSearched) } catch {
+      if isSearched, let wrapper = search.cdkApplication(wrapping: main) {
+        NodeCommands.complain("warning: Chalice cannot load the project alone, so \(Shown.text(wrapper)) is served: \(error)")
+        self = given
+        file = wrapper
+        return try locate(command: command)
+      }
       guard !optionalPrograms.isEmpty else { throw error }
       self = unresolved
       serveOnlyPrograms(after: error)

@@ -74,6 +74,13 @@ struct ProjectSearch {
       .map(\.file)
   }
 
+  /// The only CDK application that deploys a Chalice application. Nil unless `file` is Chalice's settings.
+  func cdkApplication(wrapping file: String) -> String? {
+    guard FrameworkProject(marker: file, options: options)?.kind == .chalice else { return nil }
+    let wrappers: [String] = alternatives(to: [file]).filter { FrameworkProject(marker: $0, options: options)?.wrapsChalice == true }
+    return wrappers.count == 1 ? wrappers[0] : nil
+  }
+
   /// The Terraform projects and the projects in subfolders that have an API and are not among these files.
   func nestedApplications(besides files: [String]) -> [String] {
     let names: [String] = ["template.yaml", "template.yml"] + ProjectOptions.serviceFiles + FrameworkProject.markers.map(\.name)

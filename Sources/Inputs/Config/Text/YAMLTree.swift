@@ -268,8 +268,12 @@ public struct YAMLTree {
     let context = state.context.map { " " + String(cString: $0) } ?? ""
     // As in `{ rewrite: /v1/{id} }`.
     let isAtBrace = problem.hasPrefix("did not find expected ','") && SourceText.scalar(in: input, at: mark) == "{"
-    let other: String = problem == "did not find expected key" ? "; check this line's indentation and quotes" : ""
-    let advice = isAtBrace ? "; if this '{' is part of a value, put the value in quotes" : other
+    let steps: [String: String] = [
+      "did not find expected key": "; check this line's indentation and quotes",
+      "mapping values are not allowed in this context":
+        "; check the indentation of this line and of the one above, or put a value that has a colon in quotes",
+    ]
+    let advice = isAtBrace ? "; if this '{' is part of a value, put the value in quotes" : steps[problem] ?? ""
     return YAMLFault(mark: mark, reason: "is not YAML: \(problem)\(context)\(advice)")
   }
 }

@@ -122,6 +122,8 @@ extension DefinitionImporter {
       for type in tolerating({ $0.mediaTypes(fields["consumes"], $0.consumes) }) { operation.requestModels[type] = model }
     case "cookie", "formData":
       warn(parameter.node, "API Gateway supports parameters in path, query and header; \"\(Shown.text(name))\" in \(location) is ignored")
+    case "body":
+      fail(parameter.node, "OpenAPI 3 has no parameters in \"body\"; remove this one, and describe the body under `requestBody`")
     default:
       let known = ["path", "query", "header", "body", "cookie"]
       let near = nearest(location, known)

@@ -219,7 +219,26 @@ def mistake(error: BaseException) -> str:
         function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
         function = function.__func__ if type(function) in (classmethod, staticmethod) else function
         is_called = called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error)
+        home = getattr(sys.modules.get(value.__module__), "__file__", None) or "" if is_called and value is not function else ""
+        if own_code.contains(home) and not is_direct and not own_code.contains(function.__code__.co_filename):
+            user = str(caller.f_globals.get("__name__"))
+            step = f"give it an __init__ that accepts those arguments, or derive it from the class of {user}"
+            return f"{user} creates {value.__name__} ({own_code.shown(home)}), whose base class is from {function.__module__}; {step}"
         if is_called and (is_direct or own_code.contains(function.__code__.co_filename)):
             spread = [inputs.request_part(each, name) for name, each in values.items() if f"(**{name})" in source(file, node)]
             return signature_step(function, error) + "".join(f"; they are the fields of {part}" for part in spread if part)
-    return release_step(error)
+    return member_near_miss(error, values) or release_step(error)
+
+
+def member_near_miss(error: BaseException, values: "dict[str, Any]") -> str:
+    """For a name that a package's class lacks, such as `Code.asset` after it became `Code.from_asset`."""
+    absent = re.fullmatch(r"type object '(\w+)' has no attribute '(\w+)'", str(error))
+    # A similar constant, such as PYTHON_3_8 for PYTHON_3_9, has another meaning.
+    if not absent or absent[2].isupper():
+        return ""
+    for name, kind in [each for each in values.items() if issubclass(type(each[1]), type) and each[1].__name__ == absent[1]]:
+        owner, version = project.release(getattr(sys.modules.get(kind.__module__), "__file__", None) or "")
+        near = similar(absent[2], sorted(type.__dir__(kind), key=len))
+        if owner and near:
+            return f"{name} has no {absent[2]} in {owner} {version}; write {near}, or {project.other_release(owner, version)}"
+    return ""
