@@ -21,6 +21,9 @@ LOG_ENTRIES = 4096
 LOG_WRITERS = ("deploy_api", "deploy_stack", "reload", "aws_key", "stream")
 # The nodes' databases are counted so often in a run.
 COUNTS = 40
+# All nodes record and exchange their recent traffic at multiples of this many seconds (TrafficRecorder.interval).
+RECORDING_SECONDS = 2
+SHORT_BATCH_SECONDS = 0.3
 
 
 class Run:
@@ -58,6 +61,7 @@ class Run:
         for turn in itertools.count():
             began, cpu = time.monotonic(), self.cpu()
             for site, name in itertools.product(self.sites, KINDS):
+                self.measure_imminent_recording(site)
                 self.write(run_batch(site, name, turn))
             if time.monotonic() >= count_due:
                 count_due += seconds / COUNTS
@@ -65,6 +69,15 @@ class Run:
             self.rest(max(3, began + (self.cpu() - cpu) / self.cores - time.monotonic()))
             if time.monotonic() - self.began >= seconds:
                 return self.write({"kind": "end"})
+
+    def measure_imminent_recording(self, site):
+        """A recording costs several times as much as a short batch that would overlap it, so it is a kind of its own."""
+        remaining = -time.time() % RECORDING_SECONDS
+        if remaining < SHORT_BATCH_SECONDS:
+            with site.probe.measuring("traffic_history", 1) as sample:
+                time.sleep(remaining)
+                site.probe.wait_until_quiet()
+            self.write(sample)
 
     def count(self):
         for site in self.sites:
