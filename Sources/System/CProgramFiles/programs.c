@@ -148,6 +148,14 @@ const unsigned char *const tg_program_python_mistakes = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_mistakes.py"
   , 0};
 
+const unsigned char *const tg_program_python_exits = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_exits.py"
+  , 0};
+
+const unsigned char *const tg_program_python_rules = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_rules.py"
+  , 0};
+
 const unsigned char *const tg_program_python_packages = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_packages.py"
   , 0};

@@ -42,6 +42,20 @@ def inherited(body):
     shelf.dump(Encoder)
 def removed(body):
     from shelf import drawer; drawer()
+def wrapped(body):
+    order = body.get("order", {})
+    for name in ["size"]:
+        if not order.get(name):
+            return {"statusCode": 400}
+def needless(body):
+    import needless_module
+def elsewhere(body):
+    from parts import get
+def formatted(body):
+    import logging
+    logging.root.handlers[0].setFormatter(logging.Formatter("%(message)s"))
+    logging.error("unfinished")
+    return 1 % 0
 def outdated(body):
     import elder
 def renamed(body):
@@ -293,6 +307,10 @@ STEPS: dict[str, str] = {
     "conflicting": "shelf.Door(...) refuses its arguments; as the message says, change or remove lock_mode, or add key_plan\n",
     "prefixed_member": "shelf.Door has no wood in shelf 3.1; write from_wood, or require shelf<3",
     "inherited": "shelf creates Encoder (index.py), whose base class is from json.encoder; give it an __init__",
+    "wrapped": 'is false; it checks `order = body.get("order", {})`',
+    "needless": "because no other line uses what `from absent import spare` imports, remove that line",
+    "elsewhere": "move the module get from src/lib/ beside it",
+    "formatted": "] unfinished\n",
     "removed": "shelf 3.1 has no drawer there; require shelf<3 if",
     "outdated": "require elder>1.0",
     "renamed": "helpers.py has no load_user, write load_users",
@@ -368,7 +386,8 @@ class Evidence(BuildCase):
         hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>", "DB_PASSWORD": "hunter2"}})
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass  # load_user",
-                          "src/requirements.txt": "shelf\nelder\nhttpx", "src/lib/get.py": "", "src/lib/views/get.py": ""})
+                          "src/requirements.txt": "shelf\nelder\nhttpx", "src/lib/get.py": "", "src/lib/views/get.py": "",
+                          "src/needless_module.py": "from absent import spare", "src/parts/__init__.py": ""})
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
             dev.wait_for(step)

@@ -185,7 +185,7 @@ class Outputs(Case):
         files["template.yaml"] = json.dumps(files["template.yaml"] | {"Outputs": outputs})
         files["secret.py"] = "import boto3\nboto3.client('secretsmanager').create_secret(Name='a', SecretString='b')"
         self.serve(files, "--setup", "python3 seed.py", "--setup", "python3 secret.py && python3 secret.py")
-        self.assertIn("leave out this --setup if it has run before", self.dev.process.output)
+        self.assertIn("ignore this or leave out this --setup", self.dev.process.output)
         self.assertEqual(self.probe(IDS), ["<a&b>"], self.dev.process.output)
         self.assertIn("does not exist; `dev` serves shop", self.probe("aws('cloudformation').describe_stacks(StackName='shpo')", 500))
 

@@ -10,6 +10,8 @@ def text(event):
     return "done"
 def nothing(event):
     pass
+def raw(event):
+    return {"Attributes": {}, "ResponseMetadata": {}}
 def fields(event):
     data = json.loads(event["body"])
     title = data.get("title")
@@ -114,7 +116,7 @@ class ObservedSteps(BuildCase):
         steps = {"text": "the last `return` was at index.py:3", "nothing": "the handler returned nothing",
                  "fields": "send the JSON field title and the JSON field price;", "query": "send the query parameter page",
                  "variable": "or read ORDER_TABLE if that is meant", "branch": "IndexError", "alert": "send the field 'colour'",
-                 "other": "set the handler to other.main", "router": "its own: ANY /inner"}
+                 "other": "set the handler to other.main", "router": "its own: ANY /inner", "raw": "what it returns now as DATA"}
         for case, text in steps.items():
             dev.get("/Prod/" + case, [], "POST", BODY)
             dev.wait_for(text)

@@ -42,7 +42,9 @@ struct InstallationFailure {
     if cause == nil, isFromNetwork { return "a download failed, so check that its index can be reached, and start again" }
     guard let cause else { return "correct that list, or check that its index can be reached" }
     if lacksTool {
-      return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"
+      let debian: String? = ["mysql": "default-libmysqlclient-dev", "psycopg": "libpq-dev"].first { cause.contains($0.key) }?.value
+      let example: String = debian.map { " (\($0) on Debian)" } ?? ""
+      return "install a compiler, pkg-config and the development files of the system library that it wraps\(example), and start again"
     }
     if cause.hasPrefix(InstallationFailure.invalidLabel) { return "write it as NAME or NAME==VERSION" }
     if cause.contains(InstallationFailure.unpublishedSign) { return "correct its name, or add the index that has it" }

@@ -27,6 +27,8 @@ struct CDKAssembly {
   }
 
   private static let depthMax: Int = 8
+  private static let absenceStep: String =
+    "create the stack with your API before `app.synth()`, and its resources in the stack's constructor (`__init__` in Python)"
 
   let folder: String
 
@@ -40,7 +42,7 @@ struct CDKAssembly {
       ($0.rank, $0.name.count { $0 == "/" }) < ($1.rank, $1.name.count { $0 == "/" })
     }
     guard let main = all.first(where: { choice == nil || $0.name == choice }), main.rank < 2 else {
-      let step: String = choice == nil ? "check that the application creates the stack with your API" : "choose one that has either"
+      let step: String = choice == nil ? CDKAssembly.absenceStep : "choose one that has either"
       let names: String = all.map { Shown.text($0.name) }.joined(separator: ", ")
       throw FunctionError(
         "found no stack \(choice.map { Shown.text($0) + " " } ?? "")with an API or a function; the stacks are: \(names); \(step)")

@@ -177,6 +177,12 @@ struct FrameworkTools {
     if runsPrograms, list?.lines.contains(where: { $0.contains("--hash") }) != true { extra.append("pip") }
     let wrapsChalice: Bool = project.wrapsChalice
     if wrapsChalice, list?.names.contains("chalice") != true { extra.append("chalice") }
+    // With CDK 1, Chalice's construct needs a package that only this extra requires.
+    if wrapsChalice, let list, list.names.contains("aws-cdk-core"), !list.lines.contains(where: { $0.contains("--hash") }),
+      SourceText(below: project.folder).contains(#"^from chalice\.cdk\b"#)
+    {
+      extra.append("chalice[cdk]")
+    }
     if project.kind == .chalice, date?.isEarliest == true {
       list?.lines.removeAll { $0.hasPrefix("-c ") || FrameworkTools.chalicePackages.contains(PythonRequirements.name(in: $0)) }
       extra = [package]

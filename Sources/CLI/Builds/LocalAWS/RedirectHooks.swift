@@ -12,6 +12,8 @@ public enum RedirectHooks {
     "tidegate_evidence.py": String(cString: tg_program_python_evidence),
     "tidegate_inputs.py": String(cString: tg_program_python_inputs),
     "tidegate_mistakes.py": String(cString: tg_program_python_mistakes),
+    "tidegate_exits.py": String(cString: tg_program_python_exits),
+    "tidegate_rules.py": String(cString: tg_program_python_rules),
     "tidegate_packages.py": String(cString: tg_program_python_packages),
     "tidegate_project.py": String(cString: tg_program_python_project),
     "tidegate_services.py": String(cString: tg_program_python_services),

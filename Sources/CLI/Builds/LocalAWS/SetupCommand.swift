@@ -35,7 +35,7 @@ public struct SetupCommand {
         ? other : "for the functions' packages, write --setup '\(SetupPython.name) SCRIPT'; or \(other)"
     }
     if error.range(of: "(?i)already ?(exists|owned)|(Username|Resource)Exists", options: .regularExpression) != nil {
-      return "local data survives a restart, so leave out this --setup if it has run before"
+      return "it has probably run before, and local data survives a restart, so ignore this or leave out this --setup"
     }
     if error.range(of: "(?i)no such file or dir", options: .regularExpression) != nil {
       return "create that file, or correct its path, which starts in the folder where you run `dev`"

@@ -123,7 +123,7 @@ extension DefinitionImporter {
     case "cookie", "formData":
       warn(parameter.node, "API Gateway supports parameters in path, query and header; \"\(Shown.text(name))\" in \(location) is ignored")
     case "body":
-      fail(parameter.node, "OpenAPI 3 has no parameters in \"body\"; remove this one, and describe the body under `requestBody`")
+      warn(parameter.node, "OpenAPI 3 has no parameters in body, so \"\(Shown.text(name))\" is ignored; describe it under `requestBody`")
     default:
       let known = ["path", "query", "header", "body", "cookie"]
       let near = nearest(location, known)

@@ -2,9 +2,7 @@
 import _thread
 import binascii
 import contextlib
-import functools
 import importlib.util
-import linecache
 import logging
 import os
 import re
@@ -15,6 +13,7 @@ import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
 from tidegate_inputs import event_fields, kind_of, store, unreachable, unset
+from tidegate_rules import advice, rules
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -44,16 +43,15 @@ package_exceptions: "dict[str, BaseException]" = {}
 # Those that the code caught without asking for their type. It then often responds as if all were well.
 swallowed: "dict[str, None]" = {}
 shown: "dict[str, None]" = {}
-has_logged_traceback: bool = False
+is_line_open: bool = False
 
 
 def hint(text: str) -> None:
-    global has_logged_traceback
+    global is_line_open
     if text not in shown:
         store(shown, text, None)
-        # Lambda's log handler does not end the last line of a traceback.
-        sys.stderr.write(("\nhint: " if has_logged_traceback else "hint: ") + inputs.masked(text) + "\n")
-        has_logged_traceback = False
+        sys.stderr.write(("\nhint: " if is_line_open else "hint: ") + inputs.masked(text) + "\n")
+        is_line_open = False
 
 
 def record_error(is_swallowed: bool = False, error: "BaseException | None" = None) -> None:
@@ -102,16 +100,13 @@ def package(error: BaseException) -> str:
     return "tidegate_wsgi" if is_in_adapter else module
 
 
-@functools.lru_cache(3)
-def rules(before: str = "\0") -> "list[tuple[str, str, str]]":
-    """The pattern, the step and the kind of those before the section with this heading, or of all."""
-    text = "".join(linecache.getlines(os.path.dirname(own_code.__file__) + "/advice.txt"))
-    return re.findall(r"(?m)^(.+)\n  (.+)(?:\n# kind: (.+))?$", text.split("\n# " + before)[0])
-
-
 def tracing() -> "Any":
     """It is loaded late, because its imports would slow a cold start."""
     return importlib.import_module("tidegate_tracing")
+
+
+def exits() -> "Any":
+    return importlib.import_module("tidegate_exits")
 
 
 def next_step(text: str, code: str) -> str:
@@ -149,19 +144,6 @@ def derive_steps() -> "dict[str, str]":
             place = (error.__traceback__.tb_frame.f_code.co_filename, error.__traceback__.tb_lineno)
             store(inputs.caught, place, step if step.startswith("because ") else f"because {where} failed before with {text}, {step}")
     return steps
-
-
-def advice(text: str, code: str = "", among: "list[tuple[str, str, str]] | None" = None) -> str:
-    module = re.search(r"No module named '([\w.]+)'", text)
-    step = project.module_advice(module[1], code) if module else ""
-    field = re.fullmatch(r"KeyError: '(\w+)'", text)
-    step = project.event_step(field[1], code, event_fields) if field else step
-    subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
-    for pattern, template, kind in [] if step else among or rules():
-        match = re.search(pattern, subject)
-        if match:
-            return inputs.tagged(kind, match.expand(template.replace("$1", r"\1")))
-    return step
 
 
 def report_variables() -> None:
@@ -224,6 +206,9 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:
         report_variables()
+    archive = os.environ.get("TIDEGATE_ZIP")
+    if archive and has_failed and any(text.startswith(("Import", "Name", "Syntax", "Attribute")) for text in errors):
+        hint(f"the function runs from {archive}, so pack it again after an edit, or serve its source")
     if has_failed:
         last_failure_hints[:] = shown
         shown.clear()
@@ -235,13 +220,13 @@ def explain_status(status: str, body: str) -> None:
     """For an error response without an exception: finds the line that ran and has its message or its status."""
     derive_steps()
     signs = [*map(re.escape, re.findall(r'[^"{}<>:]{9,}', body)[:3]), rf"(?<!\d){status}(?!\d)"]
-    where, condition = tracing().exit_taken([*signs, "^raise"], "" if errors or status == "200" else signs[-1])
+    where, condition = exits().exit_taken([*signs, "^raise"], "" if errors or status == "200" else signs[-1])
     if own_code.escaped and not condition:
         record_error(error=own_code.escaped[0])
         if errors:
             return
     if not where and own_code.exits and status != "422":
-        where, condition = tracing().exit_taken([r"(?i)error|fail|not_?found|bad_?request|unauth|forbid|status\."])
+        where, condition = exits().exit_taken([r"(?i)error|fail|not_?found|bad_?request|unauth|forbid|status\."])
     absent = [each for each in re.findall(re.escape(own_code.ROOT) + r"([\w./-]*\w)", body) if not os.path.exists(own_code.ROOT + each)]
     misplaced = next((step for step in map(project.absent_file, absent[:1]) if f"/{absent[0]} to " in step), "")
     step = condition or (f"meet the condition that it checks at {where}" if where else misplaced or advice(body))
@@ -279,7 +264,7 @@ def report_result(result: object) -> None:
     quoted = [text for text in errors.copy() if not text.endswith(": ") and text.partition(": ")[2][:30] in body]
     # The message of a KeyError is only a key, which the data of a successful call can contain too.
     may_be_data = status.startswith("2") and len(body) > 60 and all(text.startswith("KeyError") for text in quoted)
-    quotes_error = bool(quoted) and (not may_be_data or tracing().returned_from_except())
+    quotes_error = bool(quoted) and (not may_be_data or exits().returned_from_except())
     is_doubtful |= quotes_error
     allows_nothing = re.search(r"'Deny'|'(Resource|Statement)': \[\]", str(response.get("policyDocument")))
     is_denied = response.get("isAuthorized") is False or bool(allows_nothing)
@@ -289,18 +274,19 @@ def report_result(result: object) -> None:
     is_refused = is_denied or status in ("401", "403") or "unauthori" in body[:60].lower()
     is_error = status.startswith(("4", "5")) or status == "200" and (is_refused or bool(re.match(r'(?i){ ?"error": ?"\w', body)))
     # The code may have recovered from its errors, and refused the request for another reason.
-    is_unexplained = not has_errors or status.startswith("4") and not quotes_error and not tracing().returned_from_except()
+    is_unexplained = not has_errors or status.startswith("4") and not quotes_error and not exits().returned_from_except()
     if is_error and is_unexplained and not unreachable:
         explain_status(status, body)
     message = re.search(r"\w+ [\w ]+", body[:80]) if status == "200" and is_doubtful and not is_error and not errors else None
-    guards = tracing().message_guards(message[0]) if message else []
+    guards = exits().message_guards(message[0]) if message else []
     for cause in [each for each in guards if each.startswith("because ")][:1]:
         hint(f"the function itself returned 200 {body[:60]}; {'possibly ' if len(guards) > 1 else ''}{cause}")
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
     is_malformed = own_code.exits and isinstance(response.get("body"), (dict, list)) or isinstance(result, (str, list, tuple, type(None)))
-    malformed = tracing().malformed_result(result) if is_proxied and is_malformed else ""
+    is_malformed |= "statusCode" not in response and bool(set(response) - {"headers", "multiValueHeaders", "body", "isBase64Encoded"})
+    malformed = exits().malformed_result(result) if is_proxied and is_malformed else ""
     if is_denied and not errors:
-        where, condition = tracing().exit_taken([r"(?i)deny|false|routes=\[\]", ""], r"(?i)deny|(auth|allow)\w{0,20}\W{1,5}false")
+        where, condition = exits().exit_taken([r"(?i)deny|false|routes=\[\]", ""], r"(?i)deny|(auth|allow)\w{0,20}\W{1,5}false")
         hint(f"{where or 'the authorizer'} denied the request; {condition or 'send the credentials that it checks before that'}")
     report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
     if malformed:
@@ -313,10 +299,12 @@ def watch_logs() -> None:
     format_usually = traceback.format_exc
 
     def create_record(*arguments: object, **named: object) -> logging.LogRecord:
-        global has_logged_traceback
+        global is_line_open
         record_error()
         record = create(*arguments, **named)
-        has_logged_traceback = bool(record.exc_info)
+        # Lambda's log handler ends neither the last line of a traceback nor a line in the code's own format.
+        formats = [getattr(each.formatter, "_fmt", None) for each in logging.root.handlers if type(each).__name__ == "LambdaLoggerHandler"]
+        is_line_open = bool(record.exc_info) or any(each and not each.endswith("\n") for each in formats)
         return record
 
     def format_exc(*arguments: "Any", **named: "Any") -> str:

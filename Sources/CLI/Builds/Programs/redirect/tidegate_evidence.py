@@ -11,9 +11,10 @@ import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
 import tidegate_tracing as tracing
+from tidegate_exits import raise_step
 from tidegate_mistakes import failed_statement, mistake, operands, refusal_step, similar
 from tidegate_packages import content_step, innermost, mismatch_step
-from tidegate_tracing import bindings, lookup_step, quoted, raise_step, source, statement, suppliers, trace
+from tidegate_tracing import bindings, lookup_step, quoted, source, statement, suppliers, trace
 
 RAISED_STEP: str = "the code raises this itself; meet the condition that it checks before that line"
 

@@ -14,8 +14,9 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
+from tidegate_exits import unbound_step
 from tidegate_packages import extra_step, innermost, last_line
-from tidegate_tracing import bindings, quoted, source, statement, statements, suppliers, trace, unbound_step
+from tidegate_tracing import bindings, quoted, source, statement, statements, suppliers, trace
 
 UNKNOWN: object = object()
 
@@ -87,6 +88,8 @@ def release_step(error: BaseException) -> str:
         if own_code.contains(path) and loading and getattr(members.get("__spec__"), "_initializing", not members):
             return f"because {own_code.shown(path)} imports this file before it defines {name}, move this import into a function"
         if own_code.contains(path) and not re.search(rf"(?m)^[^#\n]*\b{name}\b", "".join(linecache.getlines(path))):
+            homes = project.holders(name, project.PROJECT) if path.endswith("/__init__.py") and not edit else []
+            edit = edit or "".join(f"move the module {name} from {os.path.relpath(each, project.PROJECT)}/ beside it" for each in homes[:1])
             step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
             return f"because {own_code.shown(path)} has no {name}, {step}"
     if user and re.search(r"\b(is|was|been) (removed|moved|renamed|deprecated)|no longer supported", str(error)):
@@ -175,6 +178,18 @@ def builtin_step(error: BaseException, file: str, node: "Any", scope: "dict[str,
     return ""
 
 
+def is_unused(file: str, node: "Any") -> bool:
+    """Whether no other line of the project has a name that this `from` statement imports. A plain `import` may be there for its effect."""
+    if not isinstance(node, ast.ImportFrom) or node.col_offset or own_code.shown(file).startswith("/opt/"):
+        return False
+    names = [each.asname or each.name for each in node.names]
+    # The template may name an imported handler, and a module with routes registers them when it is imported.
+    is_handler = os.environ.get("_HANDLER", "").split(".")[-1] in names
+    if "*" in names or is_handler or node.level or project.holders(str(node.module).split(".")[0], project.PROJECT):
+        return False
+    return all(len(project.definitions(rf"\b({name})\b")) == 1 for name in names)
+
+
 def mistake(error: BaseException) -> str:
     """For an unset variable or name, for incomplete settings of a database, and for a call that does not fit its function."""
     frame, file, node = failed_statement(error)
@@ -182,6 +197,8 @@ def mistake(error: BaseException) -> str:
     if isinstance(node, ast.ImportFrom) and node.level and "no known parent package" in str(error):
         absolute = f"from {node.module} import" if node.module else "import"
         return f"this file is in no package; write `{absolute}` for `from {'.' * node.level}{node.module or ''} import`"
+    if isinstance(error, ModuleNotFoundError) and innermost(error) is frame and is_unused(file, node):
+        return f"because no other line uses what `{source(file, node)[:120]}` imports, remove that line"
     if isinstance(error, KeyError) and innermost(error).f_globals.get("__name__") == "os":
         # The other variables of this statement and of the file's top level would each fail at a further start.
         certain = [node, *(each for each in statements(file) if isinstance(each, (ast.Assign, ast.AnnAssign)) and not each.col_offset)]

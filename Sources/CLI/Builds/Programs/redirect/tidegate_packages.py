@@ -12,7 +12,8 @@ from typing import Any
 
 import tidegate_own_code as own_code
 import tidegate_project as project
-from tidegate_tracing import exit_taken, statements
+from tidegate_exits import exit_taken
+from tidegate_tracing import statements
 
 
 def innermost(error: BaseException) -> "Any":

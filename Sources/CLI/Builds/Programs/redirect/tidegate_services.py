@@ -48,7 +48,7 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     wants_item = operation == "GetItem" or operation == "DeleteItem" and request.get("ReturnValues") == "ALL_OLD"
     if "TableName" in request and (result.get("Count") == 0 or wants_item and not {"Item", "Attributes"} & set(result)):
         return tagged("no item", project.seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
-    if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
+    if operation in ("ListObjects", "ListObjectsV2", "ListObjectVersions") and not {"Contents", "Versions", "CommonPrefixes"} & set(result):
         # s3fs lists the name of an absent file as a folder.
         key = re.sub(r"(\.[A-Za-z]\w{1,6})/?NAME$", r"\1", request.get("Prefix", "") + "NAME")
         command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{key}")
