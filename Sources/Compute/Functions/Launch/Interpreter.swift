@@ -21,7 +21,8 @@ struct Interpreter: Sendable {
 
   private static let nodeProbe: String =
     "console.log(JSON.stringify({executable: process.execPath, version: process.versions.node.split('.')[0]}))"
-  private static let pythonProbe: String = String(cString: tg_program_python_probe)
+  /// Without the first line, a file such as `json.py` in the working folder would be imported in place of Python's module.
+  private static let pythonProbe: String = "import sys; sys.path[:] = filter(None, sys.path)\n" + String(cString: tg_program_python_probe)
 
   /// Describes a program that is no known interpreter, such as `java` or `dotnet`.
   init(program: String) {

@@ -5,7 +5,6 @@ import os
 import sys
 import sysconfig
 
-sys.path = [path for path in sys.path if path]
 found = {}
 for names in (("awslambdaric", "runtime_client", "simplejson"), ("boto3", "botocore"), ("debugpy",)):
     specs = [importlib.util.find_spec(name) for name in names]
