@@ -42,6 +42,9 @@ def inherited(body):
     shelf.dump(Encoder)
 def removed(body):
     from shelf import drawer; drawer()
+def incomplete_request(body):
+    if len(body) < 2:
+        return {"statusCode": 400, "body": "size is required"}
 def wrapped(body):
     order = body.get("order", {})
     for name in ["size"]:
@@ -305,8 +308,9 @@ STEPS: dict[str, str] = {
     "second": "`row` is None",
     "signature": "Shelf.__init__(width, token=...), or require shelf<3 if",
     "conflicting": "shelf.Door(...) refuses its arguments; as the message says, change or remove lock_mode, or add key_plan\n",
-    "prefixed_member": "shelf.Door has no wood in shelf 3.1; write from_wood, or require shelf<3",
+    "prefixed_member": "shelf.Door has no wood in shelf 3.1; write from_wood",
     "inherited": "shelf creates Encoder (index.py), whose base class is from json.encoder; give it an __init__",
+    "incomplete_request": "send what its message asks for",
     "wrapped": 'is false; it checks `order = body.get("order", {})`',
     "needless": "because no other line uses what `from absent import spare` imports, remove that line",
     "elsewhere": "move the module get from src/lib/ beside it",
@@ -387,7 +391,7 @@ class Evidence(BuildCase):
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass  # load_user",
                           "src/requirements.txt": "shelf\nelder\nhttpx", "src/lib/get.py": "", "src/lib/views/get.py": "",
-                          "src/needless_module.py": "from absent import spare", "src/parts/__init__.py": ""})
+                          "src/needless_module.py": "from absent import spare", "src/parts/__init__.py": "", "json.py": "1 / 0"})
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
             dev.wait_for(step)

@@ -12,6 +12,11 @@ def nothing(event):
     pass
 def raw(event):
     return {"Attributes": {}, "ResponseMetadata": {}}
+def renamed(event):
+    return {"status": 404}
+def bearer(event):
+    token = event["headers"]["Authorization"]
+    json.loads(token)
 def fields(event):
     data = json.loads(event["body"])
     title = data.get("title")
@@ -116,9 +121,10 @@ class ObservedSteps(BuildCase):
         steps = {"text": "the last `return` was at index.py:3", "nothing": "the handler returned nothing",
                  "fields": "send the JSON field title and the JSON field price;", "query": "send the query parameter page",
                  "variable": "or read ORDER_TABLE if that is meant", "branch": "IndexError", "alert": "send the field 'colour'",
-                 "other": "set the handler to other.main", "router": "its own: ANY /inner", "raw": "what it returns now as DATA"}
+                 "other": "set the handler to other.main", "router": "its own: ANY /inner", "raw": "what it returns now as DATA",
+                 "renamed": "has status; rename it to statusCode", "bearer": "`token` is the whole header"}
         for case, text in steps.items():
-            dev.get("/Prod/" + case, [], "POST", BODY)
+            dev.get("/Prod/" + case, [("Authorization", "Bearer abc")], "POST", BODY)
             dev.wait_for(text)
         for guess in ("`if error.args:`", "other.main or"):
             self.assertNotIn(guess, dev.process.output)

@@ -36,14 +36,14 @@ struct CDKAssembly {
   /// - Parameter choice: the name of the stack to start from.
   func project(choice: String?) throws -> GeneratedProject {
     guard BuildFiles.exists(folder + "/manifest.json") else {
-      throw FunctionError("the CDK application wrote no stacks; call `app.synth()`")
+      throw FunctionError("the CDK application wrote no stacks; make its script reach `app.synth()`, which may be in an uncalled function")
     }
     let all: [Stack] = try stacks(in: "", depth: 0).sorted {
       ($0.rank, $0.name.count { $0 == "/" }) < ($1.rank, $1.name.count { $0 == "/" })
     }
     guard let main = all.first(where: { choice == nil || $0.name == choice }), main.rank < 2 else {
       let step: String = choice == nil ? CDKAssembly.absenceStep : "choose one that has either"
-      let names: String = all.map { Shown.text($0.name) }.joined(separator: ", ")
+      let names: String = all.isEmpty ? "none" : all.map { Shown.text($0.name) }.joined(separator: ", ")
       throw FunctionError(
         "found no stack \(choice.map { Shown.text($0) + " " } ?? "")with an API or a function; the stacks are: \(names); \(step)")
     }

@@ -49,6 +49,10 @@ struct ChaliceGenerator {
     }
     let packaged: String = copy + "/.packaged/sam." + (BuildFiles.exists(copy + "/.packaged/sam.yaml") ? "yaml" : "json")
     try BuildFiles.write(BuildFiles.document(packaged).text(), to: "\(output)/\(template)")
+    guard BuildFiles.exists(copy + "/.packaged/deployment.zip") else {
+      let file: String = BuildFiles.shown(project.folder + "/app.py")
+      throw FunctionError("\(file) registers no route and no function; add one with `@app.route`, or call `app.register_blueprint`")
+    }
     // Chalice adds the part of itself that a function needs to the zip file.
     let extract: String =
       "import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); z.extractall('.', [n for n in z.namelist() if n[:8] == 'chalice/'])"

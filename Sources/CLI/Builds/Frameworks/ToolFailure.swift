@@ -206,7 +206,10 @@ struct ToolFailure {
     } else {
       return FailureAdvice.specificText(for: line)
     }
-    if module == "aws_cdk.core" { return "the project is written for CDK 1: list its packages, such as aws-cdk.core, in the requirements" }
+    if module == "aws_cdk.core" {
+      return "that import is written for CDK 1: if the project uses aws-cdk-lib, write `import aws_cdk as core`, and take Construct from "
+        + "`constructs`; otherwise list the packages of CDK 1, such as aws-cdk.core, in the requirements"
+    }
     guard module.hasPrefix("aws_cdk.") else { return FailureAdvice.text(for: line) }
     return "add \(Shown.text(module.replacing("_", with: "-"))) to the requirements, or pin a CDK version that includes it"
   }

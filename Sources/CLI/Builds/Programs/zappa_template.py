@@ -62,6 +62,8 @@ complete = [name for name, settings in cli.zappa_settings.items() if isinstance(
 cli.api_stage = stage = stage or ("dev" if "dev" in cli.zappa_settings else next(iter(complete or cli.zappa_settings)))
 if stage not in cli.zappa_settings:
     sys.exit("there is no stage %s; the stages are %s" % (stage, ", ".join(cli.zappa_settings)))
+if not isinstance(cli.zappa_settings[stage], dict):
+    sys.exit('%s is not a stage; correct the file so that its settings are inside one, as in {"dev": {...}}' % stage)
 region = cli.stage_config.get("aws_region") or os.environ["AWS_REGION"]
 notices = []
 if not sys.argv[2] and stage != "dev" and len(complete) > 1:
@@ -86,7 +88,7 @@ if cli.app_function and not re.fullmatch(r"[\w-]+(\.[\w-]+)+", str(cli.app_funct
     mistake = "the app_function of the stage %s is %r; write MODULE.NAME, such as %s" % (stage, cli.app_function, example)
     # Without a dot, Zappa cannot write its settings.
     if "." not in str(cli.app_function):
-        sys.exit(mistake)
+        sys.exit(mistake.replace("; write ", "; correct it to "))
     notices.append("warning: " + mistake)
 
 

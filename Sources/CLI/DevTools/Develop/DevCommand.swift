@@ -58,7 +58,11 @@ public enum DevCommand {
     // A search of the subfolders has reported what it skipped.
     let nested: [String] =
       given.file == nil && first == ProjectOptions.conventionalFile ? search.nestedApplications(besides: servedFiles) : []
-    for other in nested.prefix(5) {
+    let wrapper: String? = nested.isEmpty ? nil : first.flatMap(search.cdkApplication)
+    if let wrapper {
+      report("warning: the CDK deploys this application; for its resources and variables, run `tidegate dev \(ExternalCommand([wrapper]))`")
+    }
+    for other in nested.filter({ $0 != wrapper }).prefix(5) {
       report("Another application is not served; to serve it, run `tidegate dev \(ExternalCommand([other]))`")
     }
     if options.needsLocalServer { options.serverFailure = LocalServer.install(report: report) }

@@ -65,7 +65,8 @@ final class DevSession: DevelopmentSession {
     if let match = functions.first(where: { $0.definition.name == wanted }) ?? functions.first(where: { $0.logicalID == wanted }) {
       return match.definition.name
     }
-    let known: String = Set(functions.map(\.logicalID) + options.functions.keys).sorted().joined(separator: ", ")
+    let names: [String] = Dictionary(grouping: functions, by: \.logicalID).flatMap { $1.count == 1 ? [$0] : $1.map(\.definition.name) }
+    let known: String = Set(names + options.functions.keys).sorted().joined(separator: ", ")
     throw CompileFault(faults: ["--debug: there is no function \(Shown.text(wanted))" + (known.isEmpty ? "" : "; choose one of \(known)")])
   }
 

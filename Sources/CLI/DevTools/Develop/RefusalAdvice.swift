@@ -104,7 +104,8 @@ struct RefusalAdvice: Sendable {
 
   /// For a missing user pool or issuer. Test tokens pass whichever it is, so the user needs no real one.
   static func exampleIssuer(for finding: TemplateFinding, in stack: ProjectStack) -> String {
-    guard case .missing(let name, _) = finding.kind else { return "" }
+    // The template may only look the issuer up by this name, so the example would not do.
+    guard case .missing(let name, _) = finding.kind, !stack.restrictsValues(ofParameter: name) else { return "" }
     let text: String = stack.definition.apis.map { $0.document.root.text() }.joined()
     let pool: String = "arn:aws:cognito-idp:us-east-1:000000000000:userpool/us-east-1_local"
     let examples: [(lead: String, value: String)] = [
@@ -203,6 +204,6 @@ struct RefusalAdvice: Sendable {
       return start + "add this route to the Resource of the policy that the authorizer returns, or else \(step)"
     }
     return start + "if the same credentials passed on another route, that policy is cached, as at AWS: let its Resource cover both routes, "
-      + "or set the authorizer's result TTL to 0; otherwise \(step)"
+      + "or set the authorizer's result TTL to 0; otherwise \(step), such as those of a user in another group"
   }
 }

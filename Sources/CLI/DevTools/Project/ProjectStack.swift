@@ -71,6 +71,10 @@ struct ProjectStack {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
   }
 
+  func restrictsValues(ofParameter name: String) -> Bool {
+    inventory.parameters.contains { $0.name == name && $0.value["AllowedValues"] != nil }
+  }
+
   /// Tells the hints in a function that it runs without one of its layers, or from a zip file.
   func hintVariables(of logicalID: String) -> [String: String] {
     var variables: [String: String] = [:]

@@ -185,7 +185,9 @@ final class Template: Namespace {
     if !isStored { value = value.or(passed(name)).or(declaration["Default"]) }
     if isStored, expansion.inputs.isUploaded { value = stored(name, declaration, given: value) }
     if value.isNull {
-      let reason: String = "the parameter \(Shown.text(id)) " + (isStored ? "is read from Parameter Store at AWS" : "has no default")
+      let allowed: String = declaration["AllowedValues"].items.prefix(10).compactMap(\.text).joined(separator: ", ")
+      let absence: String = "has no default" + (allowed.isEmpty ? "" : " (it allows \(Shown.text(allowed)))")
+      let reason: String = "the parameter \(Shown.text(id)) " + (isStored ? "is read from Parameter Store at AWS" : absence)
       value = .markers([expansion.missing(id, section: .parameters, at: declaration.origin, reason)], at: nil)
     }
     guard let text = value.text else { return evaluator.evaluate(value) }

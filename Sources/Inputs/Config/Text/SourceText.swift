@@ -82,6 +82,7 @@ public enum SourceText {
   private static func foreignSyntax(_ line: ArraySlice<Unicode.Scalar>, isJSON: Bool) -> String? {
     func starts(_ prefix: String) -> Bool { line.starts(with: prefix.unicodeScalars) }
     if starts("```") { return "this line is a Markdown code fence; remove it" }
+    if ["<<<<<<<", "=======", ">>>>>>>"].contains(where: starts) { return "this line marks a Git conflict; resolve it" }
     if starts("%{") || starts("{%") { return "this line is a directive of a templating tool; render the file first" }
     return isJSON && (starts("//") || starts("/*") || starts("#")) ? "JSON has no comments; remove this one" : nil
   }

@@ -268,7 +268,7 @@ extension DefinitionImporter {
   ) {
     let current = operation.authorization
     guard current.kind == .none || (current.kind == kind && current.authorizer == authorizer) else {
-      return fail(node, "an operation has one authorization; \(place.text) names two")
+      return fail(node, "an operation has one authorization; \(place.text) names two; remove one, which can also be a default of the API")
     }
     operation.authorization.kind = kind
     operation.authorization.authorizer = authorizer

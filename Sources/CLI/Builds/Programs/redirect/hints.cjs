@@ -96,6 +96,7 @@ function handlerStep(text) {
   const [name, ...members] = path.basename(process.env._HANDLER).split('.');
   if (!text.includes(`Cannot find module '${name}'`)) return undefined;
   const wanted = path.join(path.dirname(process.env._HANDLER), name);
+  if (fs.existsSync(path.join(root, `${wanted}.py`))) return `${wanted}.py is Python, but the runtime is Node.js; set a Python runtime`;
   const files = [];
   const folders = ['.'];
   for (const folder of folders) {

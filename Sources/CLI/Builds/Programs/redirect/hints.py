@@ -230,6 +230,9 @@ def explain_status(status: str, body: str) -> None:
     absent = [each for each in re.findall(re.escape(own_code.ROOT) + r"([\w./-]*\w)", body) if not os.path.exists(own_code.ROOT + each)]
     misplaced = next((step for step in map(project.absent_file, absent[:1]) if f"/{absent[0]} to " in step), "")
     step = condition or (f"meet the condition that it checks at {where}" if where else misplaced or advice(body))
+    is_general = not condition or kind_of(condition) == "condition"
+    if where and is_general and status in ("400", "422") and re.search(r"(?i)required|missing", body):
+        step = f"send what its message asks for; {step}"
     context = event_fields.get("requestContext") or {}
     no_route = r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)'
     no_route += "" if where else '|404,"message":"Not found"'
@@ -243,7 +246,8 @@ def explain_status(status: str, body: str) -> None:
         step = (step and step + "; ") + "for a role, add --claim NAME=VALUE or --user NAME --group GROUP to `tidegate token`"
     elif status in ("401", "403") and not where:
         step = advice(body, "", rules("Guesses")) or "send the credentials that the application itself issues or expects"
-    if status == "404" and str(event_fields.get("rawPath")).startswith(f"/{context.get('stage')}/") and step:
+    has_stage = str(event_fields.get("rawPath")).startswith(f"/{context.get('stage')}/")
+    if status == "404" and has_stage and step and "no matching" not in step:
         step += f"; its path begins with the stage /{context['stage']}, so code that routes by path needs that prefix or the stage $default"
     if step or status.startswith("5"):
         hint(f"the function itself returned {status} {body[:160]}".strip() + "; " + (step or "find the reason with --debug"))
@@ -291,6 +295,9 @@ def report_result(result: object) -> None:
     report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
     if malformed:
         hint(malformed)
+    reads_type = event_fields.get("isBase64Encoded") or {"flask", "fastapi", "rest_framework"} & set(sys.modules)
+    if status in ("400", "422", "500") and reads_type and inputs.has_json_as_form():
+        hint("the body is JSON, but its Content-Type is that of a form; unless that is meant, add -H 'Content-Type: application/json'")
 
 
 def watch_logs() -> None:

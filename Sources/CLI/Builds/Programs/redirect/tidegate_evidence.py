@@ -85,7 +85,7 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
         parts += [part for part in (inputs.request_part(each, context) for each in texts) if part.endswith(" body")]
     part = next(filter(None, parts), "")
     if hasattr(error, "doc") and inputs.event_fields.get("isBase64Encoded") and error.doc == inputs.event_fields.get("body"):
-        return "because the body arrives in Base64, decode it, or send a Content-Type that the API does not treat as binary"
+        return "because the body arrives in Base64, decode it, or send a Content-Type that counts as text, such as application/json"
     return part and inputs.tagged("request", f"send one that {quoted(file, node)} accepts", f"the value is {part}")
 
 

@@ -211,6 +211,8 @@ def malformed_result(result: object) -> str:
         return f"the handler returned nothing; {step} on every path" + "".join(f"; also, {each}" for each in absent[-1:])
     where = exit_taken(["^return"])[0]
     if isinstance(result, dict):
+        for key in [each for each in result if re.fullmatch("(?i)status_?(code)?", str(each))][:1]:
+            return f"the handler's result has {key}; rename it to statusCode, and put any data into `body` as a string"
         step = 'return {"statusCode": 200, "body": json.dumps(DATA, default=str)}, with what it returns now as DATA'
     return f"the handler returned a {type(result).__name__}; {step}" + (where and f"; the last `return` was at {where}")
 

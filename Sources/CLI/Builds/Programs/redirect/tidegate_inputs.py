@@ -23,8 +23,8 @@ MAIN_THREAD: int = _thread.get_ident()
 # What authors write in place of a value that they keep out of their repository.
 PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
 CREDENTIAL: str = r"(?i)(PASS|PASSWORD|_PWD|TOKEN|SECRET|(API|SECRET|ACCESS|PRIVATE)_?KEY)$"
-# Variables for tests and logs, which a deployed function does without.
-SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
+# Variables for tests, emulators and logs, which a deployed function does without.
+SWITCH: str = r"PYTEST_\w+|CI|AWS_SAM_LOCAL|IS_OFFLINE|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
 # Errors that an unset variable can cause.
 ABSENCE: str = (r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
                 r"|expected string or bytes-like object(?!, got)")
@@ -200,6 +200,12 @@ def request_part(value: object, code: str) -> str:
 def has_json_body() -> bool:
     parts = {(kind + name).lower(): value for kind, name, value in request_parts()}
     return "json body" in parts and "json" in str(parts.get("header content-type"))
+
+
+def has_json_as_form() -> bool:
+    """Whether the body is a JSON object with the Content-Type of a form, as `curl -d` sends it."""
+    parts = {(kind + name).lower(): value for kind, name, value in request_parts()}
+    return isinstance(parts.get("json body"), dict) and "x-www-form-urlencoded" in str(parts.get("header content-type"))
 
 
 def renaming(absent: "list[str]") -> str:

@@ -144,18 +144,20 @@ def refusal_step(error: BaseException, values: "dict[str, Any]", node: "Any") ->
     number = next(number for frame, number in traceback.walk_tb(error.__traceback__) if frame is caller)
     calls = [each for each in calls if each.lineno == number]
     message = "".join(re.findall("[a-z]+", str(error)[:400].lower()))
+    words = set(re.findall("[a-z]+", str(error)[:400].lower()))
 
     def is_named(parameter: str) -> bool:
-        start = "".join(parameter.split("_")[:2])
-        return start in message if "_" in parameter else bool(re.search(rf"(?i)\b{parameter}\b", str(error)[:400]))
+        return "_" in parameter and "".join(parameter.split("_")[:2]) in message
 
     for call in calls[:1]:
         name = dotted_name(call.func)
         given = [each.arg for each in call.keywords if each.arg]
         function = inspect.getattr_static(values[name], "__init__") if isinstance(values.get(name), type) else values.get(name)
         accepted = list(inspect.signature(function).parameters) if inspect.isfunction(function) else []
-        wrong = [each for each in given if is_named(each)][:3]
-        absent = [each for each in accepted if "_" in each and each not in given and is_named(each)][:3]
+        wrong = [each for each in given if is_named(each) or words.issuperset(each.split("_"))][:3]
+        # If `read_capacity` is refused, adding `write_capacity` would not help.
+        endings = {each.split("_")[-1] for each in wrong}
+        absent = [each for each in accepted if each not in given and is_named(each) and each.split("_")[-1] not in endings][:3]
         steps = [f"{verb} {' or '.join(names)}" for verb, names in (("change or remove", wrong), ("add", absent)) if names]
         if steps:
             return f"{name or 'the call'}(...) refuses its arguments; as the message says, " + ", or ".join(steps)
@@ -221,8 +223,16 @@ def mistake(error: BaseException) -> str:
     if "builtin_function_or_method" in str(error) or "<class 'type'>" in str(error):
         return builtin_step(error, file, node, scope)
     values = operands(source(file, node), scope)
+    headers = [name for name, each in values.items() if type(each) is str and each.startswith("Bearer ")]
+    is_received = any(values[name] in str(inputs.event_fields) for name in headers)
+    is_for_others = re.search(r"split|replace|strip|removeprefix|\[\d|Bearer|headers", source(file, node))
+    if is_received and not is_for_others and innermost(error) is not frame and not isinstance(error, (OSError, TypeError)):
+        return f"because `{headers[0]}` is the whole header, send the token without `Bearer `, or remove that prefix in the code"
     if str(error) == "'str' object has no attribute 'decode'" and innermost(error) is not frame:
         return bytes_step(error, values)
+    parsed = [(file, node), *suppliers(file, node, source(file, node))] if isinstance(error, ValueError) else []
+    if any("value_from_lookup(" in source(*each) for each in parsed):
+        return "because a look-up that cdk.context.json lacks gives a dummy text, add its value there, or replace it in the code"
     body = re.search(r"""\bloads\(((\w+)(?:\[|\.get\()["']body["'][\])])\)""", source(file, node))
     if body and "not NoneType" in str(error) and values.get(body[1], "") is None and values[body[2]].get("httpMethod") == "GET":
         return f"because this GET request has no body, write `loads({body[1]} or '{{}}')`, or send a JSON body"
@@ -257,5 +267,5 @@ def member_near_miss(error: BaseException, values: "dict[str, Any]") -> str:
         owner, version = project.release(getattr(sys.modules.get(kind.__module__), "__file__", None) or "")
         near = similar(absent[2], sorted(type.__dir__(kind), key=len))
         if owner and near:
-            return f"{name} has no {absent[2]} in {owner} {version}; write {near}, or {project.other_release(owner, version)}"
+            return f"{name} has no {absent[2]} in {owner} {version}; write {near}"
     return ""

@@ -82,6 +82,8 @@ def outside_step(error: "BaseException | None", rule: str) -> str:
     function = "" if error is None else callback(error)
     if rule:
         return rule + (function and f"; the call was for {function}")
+    if function and re.search(r"missing \d+ required positional", str(error)):
+        return f"remove that parameter from {function}, or add it to the route's path; read the request from the framework"
     where = exit_taken(["^return"])[0]
     suspect = f"what {function} takes and returns" if function else f"what {where} returns to it" if where else "its settings"
     return f"check {suspect}, or pin the version that the code was written for"

@@ -257,6 +257,9 @@ def absent_application(text: str, adapter: str) -> str:
     is_unset = adapter == "zappa" and not module and text == "TypeError: 'NoneType' object is not callable"
     if is_unset and not getattr(sys.modules.get("zappa_settings"), "DJANGO_SETTINGS", None):
         return "the stage has no application; set app_function (MODULE.NAME) or django_settings"
+    factory = re.match(r"TypeError: (\w+)\(\) takes (from )?0 ", text)
+    if setting and factory:
+        return f"if {factory[1]} creates the application, add `app = {factory[1]}()` to its module, and name that app in {setting}"
     if not setting or not re.match(rf"AttributeError: module '[\w.]+' has no|\w+: No module named '{module}'", text):
         return ""
     found = definitions(r"(?m)^(\w+) *= *[\w.]*(?:Flask|Bottle|(?:create|make)_app|wsgi_application)\(")
