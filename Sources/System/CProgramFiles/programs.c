@@ -156,6 +156,10 @@ const unsigned char *const tg_program_python_rules = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_rules.py"
   , 0};
 
+const unsigned char *const tg_program_python_import_steps = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_imports.py"
+  , 0};
+
 const unsigned char *const tg_program_python_packages = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_packages.py"
   , 0};

@@ -42,6 +42,7 @@ extern const unsigned char *_Nonnull const tg_program_python_project;
 extern const unsigned char *_Nonnull const tg_program_python_mistakes;
 extern const unsigned char *_Nonnull const tg_program_python_exits;
 extern const unsigned char *_Nonnull const tg_program_python_rules;
+extern const unsigned char *_Nonnull const tg_program_python_import_steps;
 extern const unsigned char *_Nonnull const tg_program_python_packages;
 extern const unsigned char *_Nonnull const tg_program_python_services;
 extern const unsigned char *_Nonnull const tg_program_lambda_python;

@@ -241,7 +241,7 @@ class Packaging(BuildCase):
         subprocess.run([PYTHON, "-m", "venv", "--without-pip", folder / ".venv"], check=True)
         (folder / ".venv/lib" / PYTHON / "site-packages/aws_cdk").mkdir()
         for code, advice in {"from aws_cdk import aws_sqs": "add aws-cdk.aws-sqs to", "import aws_cdk.core": "written for CDK 1",
-                             "from aws_cdk import Stack": "has no Stack: pin", "import dotenv": "add python-dotenv to the requirements",
+                             "from aws_cdk import Stack": "has no Stack: pin", "import dotenv": "the package for dotenv is python-dotenv",
                              "import os; int(os.getenv('SHARDS'))": "because nothing sets SHARDS, pass --env SHARDS=...",
                              "node.try_get_context('size')": "pass --value context:size=...",
                              r"raise RuntimeError('with the following errors:\n  [A] a\n  [B] b')": "[A] a [B] b; correct each construct",

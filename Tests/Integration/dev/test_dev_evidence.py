@@ -14,6 +14,22 @@ try:
     import payments
 except ImportError:
     payments = None
+try:
+    import metrics_client
+    import csv as sheets
+except Exception:
+    pass
+def skipped(body):
+    return sheets
+def image(body):
+    import fitz
+def namesake(body):
+    import jwt; jwt.encode()
+def foreign_path(body):
+    open("lib\\\\get.py")
+def leaves(body):
+    if not os.getenv("REGION_NAME"):
+        raise SystemExit(1)
 def field(body):
     return body["title"], body["price"]
 def nested(body):
@@ -311,6 +327,9 @@ STEPS: dict[str, str] = {
     "prefixed_member": "shelf.Door has no wood in shelf 3.1; write from_wood",
     "inherited": "shelf creates Encoder (index.py), whose base class is from json.encoder; give it an __init__",
     "incomplete_request": "send what its message asks for",
+    "image": "the package for fitz is PyMuPDF, require that",
+    "namesake": "require PyJWT in its place",
+    "foreign_path": "because the function has lib/get.py, change the path",
     "wrapped": 'is false; it checks `order = body.get("order", {})`',
     "needless": "because no other line uses what `from absent import spare` imports, remove that line",
     "elsewhere": "move the module get from src/lib/ beside it",
@@ -367,6 +386,8 @@ STEPS: dict[str, str] = {
 }
 VARIABLE_STEPS: dict[str, str] = {
     "disabled": "failed before with ModuleNotFoundError: No module named 'payments'",
+    "skipped": "'sheets' is not defined; because index.py:",
+    "leaves": "SystemExit: 1; because nothing sets REGION_NAME",
     "named_setting": "not set: SHELF_SIZE (",
     "refused": "because a server responded with 429",
     "two_checks": "Wrong login; possibly because only a placeholder is in SECRET",
@@ -385,12 +406,13 @@ class Evidence(BuildCase):
     def test_steps_name_what_is_at_fault_and_no_variable_that_is_not(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "shelf", "3.1", code=SHELF)
+        wheel(self.wheels, "jwt", "1.3", code="")
         wheel(self.wheels, "elder", "1.0", code="hash([])")
         wheel(self.wheels, "httpx", "1.0", code="class Response:\n json = dict\n def __init__(self, status): self.status_code = status")
         hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>", "DB_PASSWORD": "hunter2"}})
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass  # load_user",
-                          "src/requirements.txt": "shelf\nelder\nhttpx", "src/lib/get.py": "", "src/lib/views/get.py": "",
+                          "src/requirements.txt": "shelf\nelder\nhttpx\njwt", "src/lib/get.py": "", "src/lib/views/get.py": "",
                           "src/needless_module.py": "from absent import spare", "src/parts/__init__.py": "", "json.py": "1 / 0"})
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())

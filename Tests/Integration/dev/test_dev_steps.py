@@ -116,9 +116,12 @@ class ObservedSteps(BuildCase):
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))
         variables = {"ORDER_TABLE": "orders", "PORT": str(closed.getsockname()[1])}
-        stack = template(Hello=function("/{case}", Environment={"Variables": variables}), Other=function("/other", Handler="other.run"))
-        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/other.py": "def main(event, context): pass"})
-        steps = {"text": "the last `return` was at index.py:3", "nothing": "the handler returned nothing",
+        stack = template(Hello=function("/{case}", Environment={"Variables": variables}), Other=function("/other", Handler="other.run"),
+                         Early=function("/early", Handler="early.run"))
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/other.py": "def main(event, context): pass",
+                          "src/early.py": "def run(event, context): event['body']\nrun(None, None)"})
+        steps = {"early": "early.py:2 calls the handler at import",
+                 "text": "the last `return` was at index.py:3", "nothing": "the handler returned nothing",
                  "fields": "send the JSON field title and the JSON field price;", "query": "send the query parameter page",
                  "variable": "or read ORDER_TABLE if that is meant", "branch": "IndexError", "alert": "send the field 'colour'",
                  "other": "set the handler to other.main", "router": "its own: ANY /inner", "raw": "what it returns now as DATA",

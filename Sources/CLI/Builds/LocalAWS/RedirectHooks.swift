@@ -14,6 +14,7 @@ public enum RedirectHooks {
     "tidegate_mistakes.py": String(cString: tg_program_python_mistakes),
     "tidegate_exits.py": String(cString: tg_program_python_exits),
     "tidegate_rules.py": String(cString: tg_program_python_rules),
+    "tidegate_imports.py": String(cString: tg_program_python_import_steps),
     "tidegate_packages.py": String(cString: tg_program_python_packages),
     "tidegate_project.py": String(cString: tg_program_python_project),
     "tidegate_services.py": String(cString: tg_program_python_services),

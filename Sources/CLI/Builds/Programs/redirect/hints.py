@@ -114,8 +114,8 @@ def next_step(text: str, code: str) -> str:
     step = assignment = cause = ""
     with contextlib.suppress(Exception):
         import tidegate_evidence as evidence
-        from tidegate_mistakes import mistake
-        step = inputs.absence(exceptions[text]) or mistake(exceptions[text])
+        from tidegate_mistakes import visible_cause
+        step = visible_cause(exceptions[text])
         if step:
             return str(step)
     with contextlib.suppress(Exception):
@@ -356,7 +356,7 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
             record_error()
             with contextlib.suppress(Exception):
                 package(error)
-                is_import = any(name.startswith(("Import", "Module")) for name in errors) or any(package_errors.values())
+                is_import = any(isinstance(each, ImportError) for each in exceptions.copy().values()) or any(package_errors.values())
                 # An adapter fails for the application that it loads.
                 is_import |= os.environ["_HANDLER"].startswith("tidegate_")
                 is_absent = re.search("Handler|ImportModule", str(getattr(error, "exception_type", ""))) and not is_import

@@ -12,7 +12,7 @@ import tidegate_own_code as own_code
 import tidegate_project as project
 import tidegate_tracing as tracing
 from tidegate_exits import raise_step
-from tidegate_mistakes import failed_statement, mistake, operands, refusal_step, similar
+from tidegate_mistakes import failed_statement, operands, refusal_step, similar, visible_cause
 from tidegate_packages import content_step, innermost, mismatch_step
 from tidegate_tracing import bindings, lookup_step, quoted, source, statement, suppliers, trace
 
@@ -217,7 +217,7 @@ def server_origin(error: BaseException) -> str:
 
 def tool_step(error: BaseException) -> str:
     """For an error while a framework's tool loads the project."""
-    seen = inputs.absence(error) or mistake(error)
+    seen = visible_cause(error)
     step, _, cause = ("", "", "") if seen else explain(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
     own = module and project.unprefixed_import(module, source(*failed_statement(error)[1:]))

@@ -267,6 +267,10 @@ def absence(error: BaseException) -> str:
     if frames[-1].f_code.co_name == "_execute_child" and "/" not in str(error.filename):
         return f"because the code runs the program {error.filename}, install that program in /usr/bin or /usr/local/bin"
     path = os.path.abspath(error.filename)
+    if "\\" in str(path) or re.match("/(Users|home)/", str(path)) and not own_code.contains(path):
+        wanted = re.split(r"[/\\]", str(path))[-1]
+        found = [own_code.shown(os.path.join(folder, wanted)) for folder, names in project.walk(own_code.ROOT) if wanted in names]
+        return "".join(f"because the function has {each}, change the path to that" for each in found[:1])
     return project.absent_file(own_code.shown(path)) if own_code.contains(path) else ""
 
 

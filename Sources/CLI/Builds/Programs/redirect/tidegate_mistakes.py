@@ -14,7 +14,8 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
-from tidegate_exits import unbound_step
+from tidegate_exits import guard, unbound_step
+from tidegate_imports import package_step, skipped_import_step, unused_step
 from tidegate_packages import extra_step, innermost, last_line
 from tidegate_tracing import bindings, quoted, source, statement, statements, suppliers, trace
 
@@ -180,16 +181,21 @@ def builtin_step(error: BaseException, file: str, node: "Any", scope: "dict[str,
     return ""
 
 
-def is_unused(file: str, node: "Any") -> bool:
-    """Whether no other line of the project has a name that this `from` statement imports. A plain `import` may be there for its effect."""
-    if not isinstance(node, ast.ImportFrom) or node.col_offset or own_code.shown(file).startswith("/opt/"):
-        return False
-    names = [each.asname or each.name for each in node.names]
-    # The template may name an imported handler, and a module with routes registers them when it is imported.
-    is_handler = os.environ.get("_HANDLER", "").split(".")[-1] in names
-    if "*" in names or is_handler or node.level or project.holders(str(node.module).split(".")[0], project.PROJECT):
-        return False
-    return all(len(project.definitions(rf"\b({name})\b")) == 1 for name in names)
+def early_call_step(error: BaseException) -> str:
+    """For a call of the handler that its author has left at the top level of its module."""
+    stack = list(traceback.walk_tb(error.__traceback__))
+    handler = os.environ.get("_HANDLER", "").split(".")[-1]
+    for (caller, number), (called, _) in zip(stack, stack[1:]):
+        file = caller.f_code.co_filename
+        if (caller.f_code.co_name, called.f_code.co_name) == ("<module>", handler) and called.f_code.co_filename == file:
+            step = "remove that call, or move it under `if __name__ == '__main__':`"
+            return f"because {own_code.shown(file)}:{number} calls the handler at import, {step}"
+    return ""
+
+
+def visible_cause(error: BaseException) -> str:
+    """The step for an error whose cause can be seen without following any value."""
+    return package_step(error) or early_call_step(error) or inputs.absence(error) or mistake(error)
 
 
 def mistake(error: BaseException) -> str:
@@ -199,8 +205,10 @@ def mistake(error: BaseException) -> str:
     if isinstance(node, ast.ImportFrom) and node.level and "no known parent package" in str(error):
         absolute = f"from {node.module} import" if node.module else "import"
         return f"this file is in no package; write `{absolute}` for `from {'.' * node.level}{node.module or ''} import`"
-    if isinstance(error, ModuleNotFoundError) and innermost(error) is frame and is_unused(file, node):
-        return f"because no other line uses what `{source(file, node)[:120]}` imports, remove that line"
+    if isinstance(error, ModuleNotFoundError) and innermost(error) is frame and unused_step(file, node):
+        return unused_step(file, node)
+    if isinstance(error, SystemExit) and guard(file, node).startswith("because "):
+        return guard(file, node)
     if isinstance(error, KeyError) and innermost(error).f_globals.get("__name__") == "os":
         # The other variables of this statement and of the file's top level would each fail at a further start.
         certain = [node, *(each for each in statements(file) if isinstance(each, (ast.Assign, ast.AnnAssign)) and not each.col_offset)]
@@ -211,6 +219,8 @@ def mistake(error: BaseException) -> str:
         return unbound_step(file, node, str(error).split("'")[1])
     if type(error) is NameError and innermost(error) is frame:
         name = str(error).split("'")[1]
+        if skipped_import_step(file, name):
+            return skipped_import_step(file, name)
         assignments = [each for bound, each, _ in bindings(file) if bound == name and re.match(name + "[^.]", source(file, each))]
         if assignments:
             return f"{quoted(file, assignments[0])} has not run or is local to another function; set {name} before this line"

@@ -286,6 +286,8 @@ def absent_handler(wanted: str) -> str:
         step = f"{home}/ has that module; make it the function's folder in the template, or copy its files into the function's folder"
     elif not homes and module.startswith("wsgi") and "serverless-wsgi" in "".join(lines_of(ROOT + "serverless.yml")):
         step = "for serverless-wsgi, set the handler to wsgi_handler.handler"
+    elif not homes and module == "wsgi_handler":
+        step = "serverless-wsgi generates that module; add it under `plugins`, and set custom.wsgi.app"
     elif not homes and not moved and not inside and "TIDEGATE_LACKS_LAYER" in os.environ:
         step = f"if it comes from the absent layer, pass the --value in the warning above; otherwise {step}"
     return f"the function's code has no {wanted}; {step}"
