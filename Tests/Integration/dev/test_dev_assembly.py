@@ -35,9 +35,20 @@ class Templates(BuildCase):
         dev = self.serve({"api/template.yaml": template(Hello=python(Timeout=60), Note={"Description": "a"}), "api/simple.yaml": other,
                           "tests/stack.yaml": other, "infra/prod.yaml": template(Copy=python(CodeUri="../api/src")),
                           "api/src/index.py": answering("main"),
-                          "openapi.json": {"x-amazon-apigateway-integration": {"uri": {"Fn::Sub": "${Hello.Arn}"}}}})
+                          "openapi.json": {"x-amazon-apigateway-integration": {"uri": {"Fn::Sub": "${Hello.Arn}"}}}}, "--value", "Other=a")
         self.assert_body(dev, "main")
         dev.wait_for("api/simple.yaml looks like a variant")
+
+    def test_the_document_of_a_cdk_api_is_read_from_its_asset(self) -> None:
+        mock = {"type": "mock", "requestTemplates": {"application/json": '{"statusCode": 200}'},
+                "responses": {"default": {"statusCode": "200", "responseTemplates": {"application/json": "asset"}}}}
+        operation = {"responses": {"200": {"description": ""}}, "x-amazon-apigateway-integration": mock}
+        rest = {"Type": "AWS::ApiGateway::RestApi", "Properties": {"BodyS3Location": {"Bucket": "assets", "Key": "db37.json"}},
+                "Metadata": {"aws:asset:path": "asset.db37.json", "aws:asset:property": "BodyS3Location"}}
+        stage = {"Type": "AWS::ApiGateway::Deployment", "Properties": {"RestApiId": {"Ref": "Api"}, "StageName": "prod"}}
+        document = {"openapi": "3.0.1", "info": {"title": "a", "version": "1"}, "paths": {"/a": {"get": operation}}}
+        dev = self.serve({"template.json": {"Resources": {"Api": rest, "Stage": stage}}, "asset.db37.json": document})
+        self.assert_body(dev, "asset", "/prod/a")
 
     def test_outputs_and_the_names_of_functions_and_tables_join_templates(self) -> None:
         named = {"Fn::Sub": "arn:aws:lambda:${AWS::Region}:${AWS::AccountId}:function:named"}

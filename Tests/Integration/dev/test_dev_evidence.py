@@ -21,6 +21,13 @@ except Exception:
     pass
 def skipped(body):
     return sheets
+def absent_key(body):
+    with open("settings.json") as stream:
+        return json.load(stream)["pepper"]
+def unformatted(body):
+    aws("dynamodb").get_item(TableName="counts", Key={"id": {"S": "user#{name}"}})["Item"]
+def absent_part(body):
+    import shelf.drawers
 def image(body):
     import fitz
 def namesake(body):
@@ -327,6 +334,9 @@ STEPS: dict[str, str] = {
     "prefixed_member": "shelf.Door has no wood in shelf 3.1; write from_wood",
     "inherited": "shelf creates Encoder (index.py), whose base class is from json.encoder; give it an __init__",
     "incomplete_request": "send what its message asks for",
+    "absent_key": "because settings.json has no 'pepper', add that key",
+    "unformatted": "has the text {name}, put `f` before",
+    "absent_part": "because shelf has no module drawers in shelf 3.1",
     "image": "the package for fitz is PyMuPDF, require that",
     "namesake": "require PyJWT in its place",
     "foreign_path": "because the function has lib/get.py, change the path",
@@ -413,7 +423,8 @@ class Evidence(BuildCase):
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass  # load_user",
                           "src/requirements.txt": "shelf\nelder\nhttpx\njwt", "src/lib/get.py": "", "src/lib/views/get.py": "",
-                          "src/needless_module.py": "from absent import spare", "src/parts/__init__.py": "", "json.py": "1 / 0"})
+                          "src/needless_module.py": "from absent import spare", "src/parts/__init__.py": "", "json.py": "1 / 0",
+                          "src/settings.json": {}})
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
             dev.wait_for(step)

@@ -68,7 +68,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     let given: DevOptions = self
     var search: ProjectSearch = ProjectSearch(
       options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll,
-      completesDocument: !functions.isEmpty || !project.values.isEmpty, takesSample: takesSamples)
+      givenNames: Array(functions.keys) + project.values.keys, takesSample: takesSamples)
     search.addsPrograms = search.servesSeveral && isLoopback && AWSTarget(project) == .local
     var found: [String] = try search.files(named: file)
     if found.count > 1, found[0] != file { optionalPrograms = found.filter(TemplateFile.isProgram) }

@@ -19,8 +19,8 @@ struct ProjectSearch {
   var servesSeveral: Bool = false
   /// Whether the user has chosen all applications with `--all`.
   var choosesAll: Bool = false
-  /// Whether options supply what an OpenAPI document refers to.
-  var completesDocument: Bool = false
+  /// The names that options give a function or a value, and which an OpenAPI document may refer to.
+  var givenNames: [String] = []
   /// Whether the result may be the absent settings of a framework, if nothing but their sample or their application is found.
   var takesSample: Bool = false
   /// Whether programs such as `serverless.ts` are served beside the only other application.
@@ -98,8 +98,9 @@ struct ProjectSearch {
   }
 
   private func isPartOfTemplate(_ file: String) -> Bool {
-    guard !completesDocument, ProjectOptions.documentFiles.contains(file) else { return false }
-    return BuildFiles.text(file)?.range(of: #"\$\{\w+\.?Arn\}"#, options: .regularExpression) != nil
+    guard ProjectOptions.documentFiles.contains(file), let text = BuildFiles.text(file) else { return false }
+    let isCompleted: Bool = givenNames.contains { text.contains("${" + $0) || text.contains(":function:" + $0) }
+    return !isCompleted && text.range(of: #"\$\{\w+\.?Arn\}"#, options: .regularExpression) != nil
   }
 
   private func servesNothing(_ file: String) -> Bool {

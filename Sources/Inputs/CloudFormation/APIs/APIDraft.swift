@@ -28,6 +28,16 @@ final class APIDraft {
   /// - Parameters:
   ///   - body: the property with an inline document.
   ///   - location: the property with the location of a document.
+  /// The local file that the CDK would upload to this location. Nil if the user has named another file for it.
+  private static func asset(for location: String, of resource: Resource) -> Node? {
+    let expansion: Expansion = resource.expansion
+    guard !expansion.inputs.isUploaded, resource.metadata("aws:asset:property").text == location else { return nil }
+    let address: String = "s3://\(resource[location]["Bucket"].text ?? "")/\(resource[location]["Key"].text ?? "")"
+    let path: Node = resource.metadata("aws:asset:path")
+    guard expansion.inputs.values[address] == nil, let text = path.knownText else { return nil }
+    return expansion.exists(Expansion.path(text, besides: resource.template.file)) ? path : nil
+  }
+
   init(_ resource: Resource, kind: APISettings.Flavour, body: String = "", location: String = "") {
     self.resource = resource
     self.kind = kind
@@ -37,7 +47,8 @@ final class APIDraft {
     var doubts: [String] = resource.doubts
     if !resource[location].isNull {
       if !tree.isNull { doubts.append(resource.mistake("give either \(body) or \(location), not both")) }
-      let file: Node = resource.expansion.document(at: resource[location], besides: resource.template.file, what: "the OpenAPI document")
+      let place: Node = APIDraft.asset(for: location, of: resource) ?? resource[location]
+      let file: Node = resource.expansion.document(at: place, besides: resource.template.file, what: "the OpenAPI document")
       tree = resource.resolve(file)
       isStandAlone = true
     }

@@ -206,6 +206,8 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:
         report_variables()
+    if has_failed and errors and "/cdk.out/" in own_code.ROOT:
+        hint("the function runs from its copy in cdk.out, which lacks later edits; pass cdk.json to `tidegate dev` to serve its source")
     archive = os.environ.get("TIDEGATE_ZIP")
     if archive and has_failed and any(text.startswith(("Import", "Name", "Syntax", "Attribute")) for text in errors):
         hint(f"the function runs from {archive}, so pack it again after an edit, or serve its source")

@@ -1,6 +1,7 @@
 """Derives a next step from the state of the failed code. It runs none of that code, and shows types and keys, but no values."""
 import ast
 import inspect
+import io
 import linecache
 import os
 import re
@@ -85,7 +86,8 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
         parts += [part for part in (inputs.request_part(each, context) for each in texts) if part.endswith(" body")]
     part = next(filter(None, parts), "")
     if hasattr(error, "doc") and inputs.event_fields.get("isBase64Encoded") and error.doc == inputs.event_fields.get("body"):
-        return "because the body arrives in Base64, decode it, or send a Content-Type that counts as text, such as application/json"
+        other = "narrow the API's BinaryMediaTypes" if inputs.has_json_body() else "send a Content-Type for text, such as application/json"
+        return f"because the body arrives in Base64, decode it, or {other}"
     return part and inputs.tagged("request", f"send one that {quoted(file, node)} accepts", f"the value is {part}")
 
 
@@ -169,6 +171,10 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
             home = assignment and f" ({own_code.shown(made[0][0])}:{made[0][1].lineno})"
             rejected = cause or f"because {rejected.fact}{choice} first add that entry to it{home}"
         return inputs.tagged("lookup" if isinstance(error, LookupError) else "", step + place), assignment, rejected or cause
+    loaded = re.search(r"""\b\w*loads?\((\w+)\)\[["']([^"']+)["']\]""", code) if type(error) is KeyError else None
+    stream = values.get(loaded[1]) if loaded and loaded[2] == error.args[0] else None
+    if isinstance(stream, io.TextIOWrapper):
+        return "", "", f"because {own_code.shown(os.path.abspath(str(stream.name)))} has no {error}, add that key to it"
     cause = rejected_input(error, values, file, node)
     is_about_absence = re.search(inputs.ABSENCE, str(error))
     if not cause and (is_about_absence or not isinstance(error, (TypeError, AttributeError, NameError))):

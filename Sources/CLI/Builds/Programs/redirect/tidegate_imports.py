@@ -1,6 +1,8 @@
 """Derives a next step for a failed import, and for a name that is undefined because of one."""
 import ast
+import difflib
 import os
+import pkgutil
 import re
 import sys
 from typing import Any
@@ -8,6 +10,7 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
+from tidegate_packages import innermost
 from tidegate_tracing import source, statements
 
 # Common modules whose package has another name. A package with the module's own name is usually a stranger's. Nothing is installed by this.
@@ -37,6 +40,20 @@ def package_step(error: BaseException) -> str:
         return ""
     place = f" in place of {module.lower()}" if module.lower() in listed else ""
     return f"because the package for {module} is {PACKAGES[module]}, require that{place}, or follow a warning above about it or a layer"
+
+
+def submodule_step(error: BaseException) -> str:
+    """For a module that an installed package lacks."""
+    parent, _, name = str(error.name).rpartition(".") if isinstance(error, ModuleNotFoundError) else ("", "", "")
+    file = getattr(sys.modules.get(parent), "__file__", None) or ""
+    owner, version = project.release(file)
+    is_own_import = own_code.contains(innermost(error).f_code.co_filename)
+    if not owner or not is_own_import or not file.endswith("/__init__.py") or parent.startswith(("aws_cdk", "botocore", "google", "azure")):
+        return ""
+    present = sorted(each.name for each in pkgutil.iter_modules([os.path.dirname(file)]) if not each.name.startswith("_"))
+    choices = ", ".join(difflib.get_close_matches(name, present, 12, 0))
+    step = choices and f"import one that it has ({choices}), or "
+    return f"because {parent} has no module {name} in {owner} {version}, {step}{project.other_release(owner, version)}"
 
 
 def is_unused(file: str, node: "Any") -> bool:

@@ -15,7 +15,7 @@ import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
 from tidegate_exits import guard, unbound_step
-from tidegate_imports import package_step, skipped_import_step, unused_step
+from tidegate_imports import package_step, skipped_import_step, submodule_step, unused_step
 from tidegate_packages import extra_step, innermost, last_line
 from tidegate_tracing import bindings, quoted, source, statement, statements, suppliers, trace
 
@@ -195,7 +195,7 @@ def early_call_step(error: BaseException) -> str:
 
 def visible_cause(error: BaseException) -> str:
     """The step for an error whose cause can be seen without following any value."""
-    return package_step(error) or early_call_step(error) or inputs.absence(error) or mistake(error)
+    return package_step(error) or early_call_step(error) or inputs.absence(error) or mistake(error) or submodule_step(error)
 
 
 def mistake(error: BaseException) -> str:

@@ -47,6 +47,9 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
         return variable_step(named)
     wants_item = operation == "GetItem" or operation == "DeleteItem" and request.get("ReturnValues") == "ALL_OLD"
     if "TableName" in request and (result.get("Count") == 0 or wants_item and not {"Item", "Attributes"} & set(result)):
+        unfilled = re.findall(r"\{[A-Za-z_]\w*\}", str(request.get("Key")))
+        if unfilled:
+            return tagged("no item", "put `f` before its string if that is a variable", f"the key that is read has the text {unfilled[0]}")
         return tagged("no item", project.seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
     if operation in ("ListObjects", "ListObjectsV2", "ListObjectVersions") and not {"Contents", "Versions", "CommonPrefixes"} & set(result):
         # s3fs lists the name of an absent file as a folder.
