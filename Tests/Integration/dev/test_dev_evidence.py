@@ -301,6 +301,7 @@ def several(body):
             os.environ["SECOND"])
 def handler(event, context):
     event["headers"]
+    if event["isBase64Encoded"]: return {"statusCode": 400}
     return globals()[event["rawQueryString"]](json.loads(event["body"]))
 """
 SHELF: str = """class Shelf:
@@ -433,6 +434,8 @@ class Evidence(BuildCase):
         for case, step in VARIABLE_STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=b"{}")
             dev.wait_for(step)
+        dev.get("/hello", fields=[("content-type", "application/x-www-form-urlencoded")], body=b"{}")
+        dev.wait_for("add -H 'Content-Type: application/json'")
         command("invoke", "Hello", "--payload", json.dumps({"requestContext": {"eventType": "MESSAGE"}}), folder=self.folder)
         dev.wait_for("read headers in the route $connect")
 

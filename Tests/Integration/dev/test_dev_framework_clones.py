@@ -173,7 +173,7 @@ class Clones(BuildCase):
         dev.get("/base/")
         dev.wait_for("the stage has no application; set app_function")
         folder = self.project({"zappa_settings.json": {"dev": {"app_function": "shop:app", "project_name": "shop"}}})
-        self.assertIn("write MODULE.NAME, such as shop.app", command("dev", folder=folder, environment=self.environment).stderr)
+        self.assertIn("correct it to MODULE.NAME, such as shop.app", command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_a_zappa_stage_for_python_2_runs_on_the_python_of_the_active_environment(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
