@@ -38,7 +38,6 @@ class Values(BuildCase):
             target = {"ProtocolType": "HTTP", "Target": {"Fn::ImportValue": word}}
             apis[word + "Api"] = {"Type": "AWS::ApiGatewayV2::Api", "Properties": target}
         folder = self.project({**files, "template.yaml": template(**apis)})
-        self.assertIn("each of the 2 APIs needs a port", command("dev", "--listen", "65535", folder=folder).stderr)
         with Dev(folder, "--debug", "Handler", "--debug-port", str(free_port()), port=free_port(2)) as dev:
             self.assertRegex(dev.process.output, r"--debug applies to Handler-\d; for another .* pass Handler-\d")
             self.assert_body(dev, "first")

@@ -39,6 +39,9 @@ class Parts(BuildCase):
         write(folder, {".chalice/config.json": "{"})
         self.assertRegex(command("dev", folder=folder, environment=self.environment).stderr,
                          "(?s)Chalice cannot load the project alone.*tidegate: .*infra/cdk.json has no `app` command")
+        done = command("dev", "--value", "chalice:stage=prod", folder=folder, environment=self.environment)
+        self.assertRegex(done.stderr, "tidegate: .*config.json")
+        self.assertNotIn("is served", done.stderr)
 
     def test_an_application_that_cannot_load_does_not_stop_its_sibling(self) -> None:
         tools = self.cache / "tools"

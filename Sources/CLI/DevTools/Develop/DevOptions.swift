@@ -68,7 +68,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     let given: DevOptions = self
     var search: ProjectSearch = ProjectSearch(
       options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll,
-      givenNames: Array(functions.keys) + project.values.keys, takesSample: takesSamples)
+      givenNames: Array(functions.keys) + project.values.keys + variables.keys.map { "stageVariables." + $0 }, takesSample: takesSamples)
     search.addsPrograms = search.servesSeveral && isLoopback && AWSTarget(project) == .local
     var found: [String] = try search.files(named: file)
     if found.count > 1, found[0] != file { optionalPrograms = found.filter(TemplateFile.isProgram) }
@@ -86,7 +86,9 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
     let unresolved: DevOptions = self
     do { try resolveFramework(isSearched: isSearched) } catch {
-      if isSearched, let wrapper = search.cdkApplication(wrapping: main) {
+      // The CDK would ignore a value such as `chalice:stage`.
+      let wantsChalice: Bool = project.values.keys.contains { $0.hasPrefix("chalice:") }
+      if isSearched, !wantsChalice, let wrapper = search.cdkApplication(wrapping: main) {
         NodeCommands.complain("warning: Chalice cannot load the project alone, so \(Shown.text(wrapper)) is served: \(error)")
         self = given
         file = wrapper

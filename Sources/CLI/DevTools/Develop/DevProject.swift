@@ -82,7 +82,7 @@ struct DevProject {
       let added: [AddedRoutes] = reader.stacks.flatMap(\.definition.addedRoutes)
       apis = portOwners.map { id in added.first { $0.separateID == id }?.api ?? id }
       if Int(options.firstAddress.port) + apis.count - 1 > UInt16.max {
-        faults.append("--listen \(options.listen): each of the \(apis.count) APIs needs a port, and 65535 is the last; choose a lower one")
+        notices.append("warning: each of the \(apis.count) APIs needs a port, and 65535 is the last; pass a lower one with --listen")
       }
       notices += addressWarnings(reader, options)
       reader.aws?.server.set("variable_digests", variableDigests(reader))

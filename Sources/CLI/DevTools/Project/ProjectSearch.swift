@@ -19,7 +19,7 @@ struct ProjectSearch {
   var servesSeveral: Bool = false
   /// Whether the user has chosen all applications with `--all`.
   var choosesAll: Bool = false
-  /// The names that options give a function or a value, and which an OpenAPI document may refer to.
+  /// The functions, values and stage variables that options supply. An OpenAPI document that refers to one is meant to be served.
   var givenNames: [String] = []
   /// Whether the result may be the absent settings of a framework, if nothing but their sample or their application is found.
   var takesSample: Bool = false

@@ -106,6 +106,7 @@ def tracing() -> "Any":
 
 
 def exits() -> "Any":
+    """It is loaded late, like `tracing`."""
     return importlib.import_module("tidegate_exits")
 
 

@@ -61,7 +61,7 @@ def is_unused(file: str, node: "Any") -> bool:
     if not isinstance(node, ast.ImportFrom) or node.col_offset or own_code.shown(file).startswith("/opt/"):
         return False
     names = [each.asname or each.name for each in node.names]
-    # The template may name an imported handler, and a module with routes registers them when it is imported.
+    # The template may name an imported handler. A module of the project may register routes when it is imported.
     is_handler = os.environ.get("_HANDLER", "").split(".")[-1] in names
     if "*" in names or is_handler or node.level or project.holders(str(node.module).split(".")[0], project.PROJECT):
         return False
