@@ -51,14 +51,16 @@ def repeated(**first: object) -> dict[str, object]:
 
 
 class Obstacles(BuildCase):
-    def test_a_plugin_adds_external_folders(self) -> None:
-        settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["../libs/prices/"]}}}
-        code = "from prices.net import WORD\ndef handler(*_): return {'statusCode': 200, 'body': WORD}"
+    def test_a_plugin_and_package_patterns_add_external_folders(self) -> None:
+        settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["../libs/prices/"]}},
+                    "package": {"patterns": ["../common/text/*.py", "!../old/**", "../*.md", "../tax.py"]}}
+        code = "from prices.net import WORD\nfrom common.text.end import END\nfrom tax import TAX\n"
+        code += "def handler(*_): return {'statusCode': 200, 'body': WORD + TAX + END}"
         dev = self.serve({"api/serverless.yml": service() | settings, "api/index.py": code, "libs/prices/net.py": "WORD = 'first'",
-                          "old/prices/net.py": "WORD = 'other'"})
-        self.assert_body(dev, "first")
-        write(self.folder, {"libs/prices/net.py": "WORD = 'edited'"})
-        self.assert_body(dev, "edited")
+                          "old/prices/net.py": "WORD = 'other'", "common/text/end.py": "END = '.'", "tax.py": "TAX = '7'"})
+        self.assert_body(dev, "first7.")
+        write(self.folder, {"libs/prices/net.py": "WORD = 'edited'", "common/text/end.py": "END = '!'"})
+        self.assert_body(dev, "edited7!")
 
     def test_slips_in_external_folders_leave_the_service_as_it_is(self) -> None:
         settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["..", "../absent"]}}}

@@ -1,4 +1,4 @@
-// Gives Python functions under `dev` the folders and files that serverless-package-external would link into their service.
+// Gives Python functions under `dev` the folders and files from outside their service that a deployment would include.
 import CloudFormation
 import Functions
 import Runtime
@@ -13,7 +13,7 @@ struct ExternalFolders {
       do {
         return try copy(BuildFiles.absolute(entry, in: code.path), for: code.path)
       } catch {
-        context.note("warning: \(Shown.text(entry)) of custom.packageExternal.external is left out: \(error)")
+        context.note("warning: the service includes \(Shown.text(entry)), which is left out: \(error)")
         return nil
       }
     }

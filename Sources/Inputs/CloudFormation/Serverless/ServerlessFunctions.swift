@@ -35,7 +35,7 @@ struct ServerlessFunctions {
     for settings in packages where settings.isMap { _ = service.keys.check(settings, as: .packaging) }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
       let effect: String = "so functions can read files that a deployment leaves out"
-      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles and Go programs, \(effect)")
+      expansion.warn(at: patterns.origin, "the patterns of `package` apply fully only to Node.js bundles and Go programs, \(effect)")
     }
   }
 
@@ -53,8 +53,7 @@ struct ServerlessFunctions {
     func exists(_ name: String) -> Bool { expansion.inputs.exists(Expansion.path(name, besides: expansion.source.file)) }
     let isGo: Bool = runtime == "go1.x" || runtime.hasPrefix("provided") && exists("go.mod")
     let isPrebuilt: Bool = exists("bootstrap") || function["handler"].text.map(exists) == true
-    let patterns: [Node] = [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
-    return isGo && !isPrebuilt && patterns.contains { $0.text?.hasPrefix("!") == false }
+    return isGo && !isPrebuilt && patterns(of: function).contains { $0.text?.hasPrefix("!") == false }
   }
 
   private func add(_ name: String, _ function: Node, role: Node) {
@@ -110,10 +109,20 @@ struct ServerlessFunctions {
     return variables
   }
 
-  /// serverless-package-external links these into the service's folder, which a function with a `module` does not get.
+  private func patterns(of function: Node) -> [Node] {
+    [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
+  }
+
+  /// What a pattern such as `../common/**` or serverless-package-external adds to the service. A function with a `module` gets neither.
   private func externalFolders(of function: Node) -> Node {
-    guard service.plugins.has("package-external"), function["module"].isNull else { return .null }
-    return Node(custom["packageExternal"]["external"].items.filter { $0.knownText != nil })
+    let linked: [Node] = service.plugins.has("package-external") ? custom["packageExternal"]["external"].items : []
+    let included: [String] = patterns(of: function).compactMap(\.knownText).compactMap { pattern in
+      let parts: [String] = pattern.parts(separatedBy: "/").filter { $0 != "." }
+      guard let top = parts.firstIndex(where: { $0 != ".." }), top > 0, parts[top].isWord(allowing: "_-.") else { return nil }
+      return parts[...top].joined(separator: "/")
+    }
+    let all: [String] = linked.compactMap(\.knownText) + Set(included).sorted()
+    return all.isEmpty || !function["module"].isNull ? .null : Node(all.map { Node($0) })
   }
 
   /// What the plug-ins would build, as the `Metadata` that the builders read.
@@ -136,7 +145,7 @@ struct ServerlessFunctions {
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }
     let options: Node = service.root["build"]["esbuild"].isMap ? service.root["build"]["esbuild"] : custom["esbuild"]
-    var patterns: [Node] = [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
+    var patterns: [Node] = self.patterns(of: function)
     if service.root["useDotenv"].flag == true, !patterns.isEmpty {
       // These files hold the secrets of every stage, so only a pattern that names them selects them.
       patterns += [Node("!.env*")] + patterns.filter { $0.text?.includes(".env") == true }
