@@ -58,6 +58,8 @@ def policy(effect):
     return {"policyDocument": {"Statement": [{"Effect": effect}]}}
 def queried(event):
     __import__("boto3").client("logs").start_query(logGroupName="/shop/audit", startTime=1, endTime=2, queryString="limit 1")
+def started(event):
+    __import__("boto3").client("stepfunctions").start_execution(stateMachineArn="arn:aws:states:eu-west-1:111122223333:stateMachine:pay")
 def listed(event):
     users = __import__("boto3").client("iam").list_users()["Users"]
     effect = "Allow" if users else "Deny"
@@ -212,6 +214,7 @@ STEPS: dict[str, str] = {
     "status": 'chosen; change the request or the data that `if event["path"]:`',
     "delegated": "so that `if len(event) > 2:`",
     "queried": "--setup 'aws logs create-log-group --log-group-name /shop/audit'",
+    "started": "--setup 'aws stepfunctions create-state-machine --name pay ",
     "limited": "so that `if len(event) > 3:`",
     "literals": '"") == ... or token in (...) else',
     "layered": "layered; because the table users has no matching item",
