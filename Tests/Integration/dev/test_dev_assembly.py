@@ -1,8 +1,9 @@
 """`tidegate dev` assembles an application as its deployment script would."""
+import json
 import urllib.request
 
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import template, write
+from support.serverless import proxy_document, template, write
 from test_build import python, versions
 from test_dev_obstacles import HANDLER, service
 
@@ -39,6 +40,13 @@ class Templates(BuildCase):
         self.assert_body(dev, "main")
         dev.wait_for("api/simple.yaml looks like a variant")
 
+    def test_a_stage_variable_selects_the_document_that_refers_to_it(self) -> None:
+        document = json.dumps(proxy_document("hello")).replace("functions/hello", "functions/${stageVariables.target}")
+        files = {"openapi.json": document.replace('"functions"', '"${Other.Arn}"'), "api/template.yaml": template(Hello=python()),
+                 "api/src/index.py": answering("template"), "own/index.py": answering("document")}
+        dev = self.serve(files, "--function", "orders=own/index.handler", "--variable", "target=orders")
+        self.assert_body(dev, "document", "/dev/hello")
+
     def test_the_document_of_a_cdk_api_is_read_from_its_asset(self) -> None:
         mock = {"type": "mock", "requestTemplates": {"application/json": '{"statusCode": 200}'},
                 "responses": {"default": {"statusCode": "200", "responseTemplates": {"application/json": "asset"}}}}
@@ -49,6 +57,14 @@ class Templates(BuildCase):
         document = {"openapi": "3.0.1", "info": {"title": "a", "version": "1"}, "paths": {"/a": {"get": operation}}}
         dev = self.serve({"template.json": {"Resources": {"Api": rest, "Stage": stage}}, "asset.db37.json": document})
         self.assert_body(dev, "asset", "/prod/a")
+        # The template is generated in the cache, but the path in --value starts in the current folder.
+        del rest["Metadata"]
+        output = {"manifest.json": {"artifacts": {"A": {"properties": {"templateFile": "A.template.json"}}}},
+                  "A.template.json": {"Resources": {"Api": rest, "Stage": stage}}}
+        source = f"for (const [name, value] of Object.entries({json.dumps(output)}))"
+        source += " require('fs').writeFileSync(`${process.env.CDK_OUTDIR}/${name}`, JSON.stringify(value));"
+        files = {"cdk.json": {"app": "node app.js"}, "app.js": source, "docs/api.json": document}
+        self.assert_body(self.serve(files, "--value", "s3://assets/db37.json=docs/api.json"), "asset", "/prod/a")
 
     def test_outputs_and_the_names_of_functions_and_tables_join_templates(self) -> None:
         named = {"Fn::Sub": "arn:aws:lambda:${AWS::Region}:${AWS::AccountId}:function:named"}

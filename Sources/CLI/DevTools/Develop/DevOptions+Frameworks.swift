@@ -45,6 +45,8 @@ extension DevOptions {
       }
       use(generated)
       project.code = project.code.filter { generated[0].appliedCode?.contains($0.key) != true }.mapValues { BuildFiles.absolute($0) }
+      // A relative path would start beside the generated template, in the cache.
+      for (name, path) in project.values where name.hasPrefix("s3://") { project.values[name] = BuildFiles.absolute(path) }
       project.givenRegion = project.givenRegion ?? generated[0].region
     }
   }
