@@ -71,3 +71,14 @@ class Leftovers(BuildCase):
         stack = template(Hello=python(Events=routes("/hello"), Environment={"Variables": variables}))
         stack["Parameters"] = {name: {"Type": "Number", "MaxValue": limit} for name, limit in limits.items()}
         self.assert_body(self.serve({"template.yaml": stack, "src/index.py": HANDLER}), "10 30 256", "/Prod/hello")
+
+    def test_the_start_names_a_second_template_an_absent_transform_and_a_whole_import(self) -> None:
+        name = "shared-" * 12 + "OrdersTableName"
+        stack = template(Hello=python(Events=routes("/hello"), Environment={"Variables": {"A": {"Fn::ImportValue": name}}}))
+        dev = self.serve({"template.yaml": {"Resources": stack["Resources"]}, "template.yml": stack, "src/index.py": HANDLER})
+        for line in ("run `tidegate dev template.yml`", "add `Transform: AWS::Serverless-2016-10-31`", name + " has no value"):
+            self.assertIn(line, dev.process.output)
+
+    def test_a_git_conflict_is_named(self) -> None:
+        self.project({"template.yaml": "Resources:\n<<<<<<< HEAD\n  A: {}\n=======\n  B: {}\n>>>>>>> other\n"})
+        self.assertRegex(self.run_command("dev"), r"template.yaml:2:1: .*marks a Git conflict")

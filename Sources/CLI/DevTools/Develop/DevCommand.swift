@@ -148,11 +148,12 @@ public enum DevCommand {
     return paths.first(where: ProjectOptions.isProjectFile).map { (file, $0) }
   }
 
-  /// A template such as `template-python.yaml` beside the usual one, unless it is a backup, nested, or the output of `sam package`.
+  /// A template such as `template-python.yaml` or `template.yml` beside the usual one, unless it is a backup, nested or packaged.
   private static func variant(of options: DevOptions) -> String? {
     guard let file = options.file, ["template.yaml", "template.yml"].contains(file), let main = BuildFiles.text(file) else { return nil }
     return BuildFiles.names(in: ".").first { name in
-      let isVariant: Bool = name.range(of: #"^template[-_.](?!old|bak|backup|orig)[\w.-]+\.ya?ml$"#, options: .regularExpression) != nil
+      let pattern: String = #"^template([-_.](?!old|bak|backup|orig)[\w.-]+)?\.ya?ml$"#
+      let isVariant: Bool = name != file && name.range(of: pattern, options: .regularExpression) != nil
       guard isVariant, !options.siblings.contains(name), !main.contains(name), let text = BuildFiles.text(name) else { return false }
       return text.contains("::Function") && text.range(of: #"CodeUri: ["']?s3://|S3Bucket:"#, options: .regularExpression) == nil
     }

@@ -62,6 +62,10 @@ struct DevProject {
         throw DefinitionFileFault(file: file, position: nil, reason: "is a node's configuration; serve it with `tidegate run --config`")
       }
       let isTemplate: Bool = StackDefinition.isTemplate(root)
+      let usesSAM: Bool = root[at: "Resources"].members.contains { $0.value[text: "Type"]?.hasPrefix("AWS::Serverless::") == true }
+      if usesSAM, generated.isEmpty, root["Transform"] == nil {
+        notices.append("warning: \(file) has SAM's resource types; add `Transform: AWS::Serverless-2016-10-31` before you deploy")
+      }
       try reader.read((isTemplate ? [file] : []) + options.siblings, evaluations: options.project.evaluations)
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
       var seen: Set<String> = Set(notices)

@@ -166,18 +166,18 @@ final class ProjectStacks {
         guard !isMistake, !isBucketQueue, stack.inventory.unsetOptions[name] == nil,
           let value = placeholder(for: name, allowsName: !isStored)
         else { continue }
-        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
+        warnAboutAbsent(name, "it is \"\(value)\"; set it with --value")
         stacks[index].settings.values[name] = value
       }
       if stacks[index].settings != stack.settings { try stacks[index].expand() }
       let absent: [String: String] = fillsParameters && aws?.target == .local ? LocalValues.absentSettings(of: index, in: stacks) : [:]
       for (name, value) in stacks[index].adopt(absent) {
-        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value\(stack.fileAdvice(for: name))")
+        warnAboutAbsent(name, "it is \"\(value)\"; set it with --value\(stack.fileAdvice(for: name))")
       }
       for (name, value) in LocalValues.absentLayers(of: stack) where fillsParameters {
         stacks[index].settings.values[name] = value
         guard stack.settings.values[value] == nil else { continue }
-        warnings.append("\(Shown.text(name)) has no value, so functions run without that layer; give its folder with --value")
+        warnAboutAbsent(name, "functions run without that layer; give its folder with --value")
       }
       if stacks[index].settings != stack.settings { try stacks[index].expand() }
       stacks[index].settings.values.merge(stacks[index].misplacedLayers.filter { BuildFiles.exists($0.value) }) { $1 }
@@ -186,6 +186,11 @@ final class ProjectStacks {
       hasNews = true
     }
     if hasNews { try resolve() }
+  }
+
+  /// The name is not shortened, because the user has to type it.
+  private func warnAboutAbsent(_ name: String, _ effect: String) {
+    warnings.append("\(TerminalText.singleLine(name)) has no value, so \(effect)")
   }
 
   private func placeholder(for name: String, allowsName: Bool) -> String? {

@@ -179,7 +179,8 @@ final class Expansion {
     let problem: String = "\(reason); to serve the rest of the stack"
     report(
       .unsupported, at: origin, "\(problem), add `values: { \(Shown.text(name)): ignore }`",
-      commandLine: "\(reason); the rest is served without it; to accept that, pass `--value \(Shown.text(name).shellWord)=ignore`")
+      commandLine:
+        "\(reason); the rest is served without it; to accept that, pass `--value \(TerminalText.singleLine(name).shellWord)=ignore`")
   }
 
   /// Reports the causes of unresolved names that have reached the result.
