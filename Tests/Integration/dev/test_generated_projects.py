@@ -212,6 +212,7 @@ class Tools(BuildCase):
         files = {"zappa_settings.json": {"dev": {}, "live": stage}, "shop.py": FLASK}
         dev = self.serve(files, "--value", "zappa:stage=live", "--stage", "live")
         self.assert_body(dev, "v1")
+        self.assertIn("slim_handler is ignored", dev.process.output)
         self.assertRegex(dev.get("/old").get("location"), "^http://[^/]+/hello$")
         write(self.folder, {"shop.py": FLASK.replace("'1'", "'2'")})
         self.assert_body(dev, "v2")

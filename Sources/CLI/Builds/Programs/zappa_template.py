@@ -66,6 +66,8 @@ if not isinstance(cli.zappa_settings[stage], dict):
     sys.exit('%s is not a stage; correct the file so that its settings are inside one, as in {"dev": {...}}' % stage)
 region = cli.stage_config.get("aws_region") or os.environ["AWS_REGION"]
 notices = []
+if cli.stage_config.get("slim_handler"):
+    notices.append("warning: slim_handler is ignored, so the code runs from its own folder instead of a writable copy in /tmp")
 if not sys.argv[2] and stage != "dev" and len(complete) > 1:
     notices.append("warning: the stage %s is served; choose among %s with --value zappa:stage=NAME" % (stage, ", ".join(complete)))
 written = cli.stage_config.get("project_name", "app")
