@@ -58,6 +58,12 @@ def policy(effect):
     return {"policyDocument": {"Statement": [{"Effect": effect}]}}
 def queried(event):
     __import__("boto3").client("logs").start_query(logGroupName="/shop/audit", startTime=1, endTime=2, queryString="limit 1")
+def cased(event):
+    return event["headers"]["host"]
+def divided(event):
+    return chr(len(event) / 2)
+def renamed(event):
+    import renaming
 def started(event):
     __import__("boto3").client("stepfunctions").start_execution(stateMachineArn="arn:aws:states:eu-west-1:111122223333:stateMachine:pay")
 def listed(event):
@@ -214,6 +220,9 @@ STEPS: dict[str, str] = {
     "status": 'chosen; change the request or the data that `if event["path"]:`',
     "delegated": "so that `if len(event) > 2:`",
     "queried": "--setup 'aws logs create-log-group --log-group-name /shop/audit'",
+    "cased": """`event["headers"]` has that key as 'Host'""",
+    "divided": "write `//`",
+    "renamed": "no other line uses what `import toolkit.tables as leftover` imports",
     "started": "--setup 'aws stepfunctions create-state-machine --name pay ",
     "limited": "so that `if len(event) > 3:`",
     "literals": '"") == ... or token in (...) else',
@@ -246,7 +255,7 @@ class Blame(BuildCase):
         stack["Resources"]["Hello"]["Properties"]["Events"]["Closed"] = {"Type": "Api", "Properties": closed}
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/requirements.txt": "elder\nwire", "sign.py": "jwt.encode({})",
                           "src/middle.py": "import index\ndef total():\n return index.count()", "env-sample": "",
-                          "src/parts/__init__.py": "", "src/parts/gps_dao.py": ""})
+                          "src/parts/__init__.py": "", "src/parts/gps_dao.py": "", "src/renaming.py": "import toolkit.tables as leftover"})
         (self.folder / ".gitignore").write_text("*.log", encoding="utf-16")
         for case, step in STEPS.items():
             dev.get("/Prod/" + case)

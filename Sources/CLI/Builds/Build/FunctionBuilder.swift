@@ -151,7 +151,8 @@ struct FunctionBuilder {
 
   /// Lambda's runtime client needs Python 3.7. `tidegate_own_code.py` converts the modules as they load.
   private func buildForPython3() throws -> BuiltFunction? {
-    context.note("warning: Lambda has retired python2.7, so its functions run on Python 3; convert them with `2to3 -w` before you deploy")
+    let step: String = "convert them with `2to3 -w` before you deploy, and write `//` for the division of integers"
+    context.note("warning: Lambda has retired python2.7, so its functions run on Python 3; \(step)")
     var newer: BuildRecipe = recipe
     newer.runtime = "python3.7"
     return try build(as: newer)

@@ -15,6 +15,7 @@ import tidegate_tracing as tracing
 from tidegate_exits import raise_step
 from tidegate_mistakes import failed_statement, operands, refusal_step, similar, visible_cause
 from tidegate_packages import content_step, innermost, mismatch_step
+from tidegate_rules import rules
 from tidegate_tracing import bindings, lookup_step, quoted, source, statement, suppliers, trace
 
 RAISED_STEP: str = "the code raises this itself; meet the condition that it checks before that line"
@@ -79,7 +80,8 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
     sent = [value for _, _, value in inputs.request_parts()]
     names = [name for name, value in inputs.variables.copy().items() if len(value) > 2 and value in words + parsed and value not in sent]
     if names:
-        return inputs.variable_step(names) or f"because that value is a variable's, correct the one that it uses: {inputs.options(names)}"
+        action = "start that server, or correct" if re.search(rules()[0][0], str(error)[:400]) else "correct"
+        return inputs.variable_step(names) or f"because that value is a variable's, {action} the one that it uses: {inputs.options(names)}"
     context = " ".join(source(*each) for call in own_calls(error) for each in [call, *suppliers(*call, source(*call))])
     parts = [inputs.request_part(each, context) for each in words + parsed if each in texts or isinstance(error, ValueError)]
     if re.search("(?i)pars|decod", innermost(error).f_code.co_filename) and not isinstance(error, (TypeError, AttributeError)):

@@ -57,13 +57,15 @@ def submodule_step(error: BaseException) -> str:
 
 
 def is_unused(file: str, node: "Any") -> bool:
-    """Whether no other line of the project has a name that this `from` statement imports. A plain `import` may be there for its effect."""
-    if not isinstance(node, ast.ImportFrom) or node.col_offset or own_code.shown(file).startswith("/opt/"):
+    """Whether no other line of the project has a name that this statement imports. An `import` without `as` may be there for its effect."""
+    is_renaming = isinstance(node, ast.Import) and len(node.names) == 1 and node.names[0].asname
+    if not (is_renaming or isinstance(node, ast.ImportFrom)) or node.col_offset or own_code.shown(file).startswith("/opt/"):
         return False
+    module = str(node.names[0].name if is_renaming else node.module)
     names = [each.asname or each.name for each in node.names]
     # The template may name an imported handler. A module of the project may register routes when it is imported.
     is_handler = os.environ.get("_HANDLER", "").split(".")[-1] in names
-    if "*" in names or is_handler or node.level or project.holders(str(node.module).split(".")[0], project.PROJECT):
+    if "*" in names or is_handler or getattr(node, "level", None) or project.holders(module.split(".")[0], project.PROJECT):
         return False
     return all(len(project.definitions(rf"\b({name})\b")) == 1 for name in names)
 

@@ -198,6 +198,16 @@ def visible_cause(error: BaseException) -> str:
     return package_step(error) or early_call_step(error) or inputs.absence(error) or mistake(error) or submodule_step(error)
 
 
+def spelling_step(error: BaseException, values: "dict[str, Any]", code: str) -> str:
+    """For a key that differs only in case. No request can change that for some headers, such as Authorization on a REST API."""
+    wanted = str(error.args[0]) if type(error) is KeyError and error.args else ""
+    reads = [f"[{quote}{wanted}{quote}]" for quote in "'\""]
+    maps = {name: each for name, each in values.items() if type(each) is dict and any(name + read in code for read in reads)}
+    found = [(name, key) for name, each in maps.items() for key in each if wanted not in each and str(key).lower() == wanted.lower()]
+    step = "use that spelling in the code, or correct it where the key comes from"
+    return "".join(f"because `{name}` has that key as {key!r}, {step}" for name, key in found[:1])
+
+
 def mistake(error: BaseException) -> str:
     """For an unset variable or name, for incomplete settings of a database, and for a call that does not fit its function."""
     frame, file, node = failed_statement(error)
@@ -233,6 +243,8 @@ def mistake(error: BaseException) -> str:
     if "builtin_function_or_method" in str(error) or "<class 'type'>" in str(error):
         return builtin_step(error, file, node, scope)
     values = operands(source(file, node), scope)
+    if spelling_step(error, values, source(file, node)):
+        return spelling_step(error, values, source(file, node))
     headers = [name for name, each in values.items() if type(each) is str and each.startswith("Bearer ")]
     is_received = any(values[name] in str(inputs.event_fields) for name in headers)
     is_for_others = re.search(r"split|replace|strip|removeprefix|\[\d|Bearer|headers", source(file, node))
