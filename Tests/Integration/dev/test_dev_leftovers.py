@@ -54,7 +54,8 @@ class Leftovers(BuildCase):
 
     def test_an_invalid_path_gets_its_place_and_a_step(self) -> None:
         steps = {"/a/<id>": "as {name}", "/b/*": "end it with /{proxy", "/c?x=1": "remove the query", "/d/{id?}": "one without"}
-        for kind, cases in {"HttpApi": steps, "Api": steps | {"/e/{name}/f": "write {id} here too"}}.items():
+        siblings = {"/e/{name}/f": "write {id} here too", "/e/{key}/{id}": "put a fixed part"}
+        for kind, cases in {"HttpApi": steps, "Api": steps | siblings}.items():
             self.project({"template.yaml": template(Hello=python(Events=routes("/e/{id}", *cases, kind=kind))), "src/index.py": HANDLER})
             output = self.run_command("dev")
             for step in cases.values():

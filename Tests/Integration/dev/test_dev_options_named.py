@@ -25,10 +25,12 @@ class OptionsNamed(BuildCase):
     def test_a_denied_address_is_blamed_on_the_resource_policy(self) -> None:
         events = {"Get": {"Type": "Api", "Properties": {"Path": "/hello", "Method": "get"}}}
         stack = template(Hello=python(Events=events))
-        stack["Globals"] = {"Api": {"Auth": {"ResourcePolicy": {"IpRangeWhitelist": ["192.0.2.0/24"]}}}}
+        other = {"Effect": "Allow", "Principal": "*", "Action": "execute-api:Invoke", "Resource": "arn:aws:execute-api:*:111122223333:*"}
+        stack["Globals"] = {"Api": {"Auth": {"ResourcePolicy": {"IpRangeWhitelist": ["192.0.2.0/24"], "CustomStatements": [other]}}}}
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
         self.assertEqual(dev.get("/Prod/hello").status, 403)
         dev.wait_for("resource policy allows this caller and its address")
+        self.assertIn("names the account 111122223333, but the account here is 000000000000", dev.process.output)
 
     def test_a_mapping_without_the_stage_lists_its_keys(self) -> None:
         stack = template(Hello=python(Environment={"Variables": {"A": {"Fn::FindInMap": ["Sizes", {"Ref": "Stage"}, "a"]}}}))

@@ -20,6 +20,8 @@ struct RefusalAdvice: Sendable {
   /// By stage: the base path at which its custom domain has it.
   let basePaths: [String: String]
   let addressParameters: [String]
+  /// As `ProjectStack.policyAccounts`.
+  let policyAccounts: [String]
   /// As `DevProject.definitions`.
   let definitions: [String: APIDefinition]
   let reworded: @Sendable (String) -> String
@@ -168,6 +170,8 @@ struct RefusalAdvice: Sendable {
     if exchange.pointee.status == 501 { return reworded(RefusalAdvice.usingOptions(reason, notices: notices, mistakes: mistakes)) }
     let lacksRoute: Bool = exchange.pointee.route < 0 && [.missingAuthenticationToken, .resourceNotFound].contains(error.type)
     if lacksRoute, let step = greedyRouteStep(path: exchange.path.text, firstSegment: first) { return step }
+    let unrouted: String = "no route has this method and path; " + RefusalAdvice.step(after: .missingAuthenticationToken)
+    if lacksRoute, error.type == .missingAuthenticationToken { return unrouted }
     let general: String =
       "\(TerminalText.singleLine(reason + RefusalAdvice.violations(of: error))); \(RefusalAdvice.step(after: error.type))"
     guard [401, 403].contains(exchange.pointee.status) else { return general }
@@ -178,6 +182,7 @@ struct RefusalAdvice: Sendable {
       let options: String = addressParameters.map { "`--parameter \(Shown.text($0))=...`" }.joined(separator: " or ")
       return "\(reason); check that the API's resource policy allows this caller and its address, such as 127.0.0.1, "
         + (options.isEmpty ? "and change the policy or its --parameter" : "and set its addresses with \(options)")
+        + policyAccounts.map { "; its Resource names the account \($0), but the account here is \(ExecuteAPISettings().account)" }.joined()
         + (exchange.identityFields.isEmpty ? "" : "; its authorizer must allow the call too")
     }
     if plans.contains(where: { $0.checkKind == .signature }) {
@@ -185,9 +190,7 @@ struct RefusalAdvice: Sendable {
       let cause: String = error.type == .accessDenied ? reason : "the request has no valid signature"
       return "\(cause); sign it (as cognito:test for a Cognito identity): curl --aws-sigv4 aws:amz:\(region):execute-api --user test:test"
     }
-    if error.type == .missingAuthenticationToken {
-      return "no route has this method and path; " + RefusalAdvice.step(after: error.type)
-    }
+    if error.type == .missingAuthenticationToken { return unrouted }
     if let arguments = RefusalAdvice.tokenArguments(for: matched).first {
       return "\(reason); get a token with `tidegate token \(arguments)`"
     }

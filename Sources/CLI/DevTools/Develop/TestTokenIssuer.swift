@@ -87,7 +87,8 @@ final class TestTokenIssuer: Sendable {
   private func refusal(of token: TestToken, _ failure: TestToken.Failure) -> LocalResponse {
     let names: [String] = TestToken.authorizers(in: state.withLock { $0.stages })
     if names.isEmpty {
-      return .message(400, failure.message + "; if `dev` lists a protected route with 501, correct that first")
+      let step: String = "if `dev` lists a protected route with 501, correct that first"
+      return .message(400, "\(failure.message); a Lambda authorizer needs the application's own credentials; \(step)")
     }
     guard let name = token.authorizer ?? (names.count == 1 ? names.first : nil), names.contains(name) else {
       return .message(400, failure.message)

@@ -49,8 +49,9 @@ struct ResourceTree {
       if part.parameterName != nil {
         if let other = nodes[node].variable {
           let isSameKind: Bool = other.text.hasSuffix("+}") == part.text.hasSuffix("+}")
+          let canRename: Bool = isSameKind && !parts.contains(other)
           let step: String =
-            isSameKind ? "write \(Shown.text(other.text)) here too, and read that name in the code" : "put a fixed part before one of them"
+            canRename ? "write \(Shown.text(other.text)) here too, and read that name in the code" : "put a fixed part before one of them"
           // As AWS says it; a request could not tell which one is meant.
           throw PathRefusal(
             reason: "A sibling (\(Shown.text(other.text))) of this resource already has a variable path part -- "
