@@ -61,6 +61,10 @@ class Obstacles(BuildCase):
         self.assert_body(dev, "first7.")
         write(self.folder, {"libs/prices/net.py": "WORD = 'edited'", "common/text/end.py": "END = '!'"})
         self.assert_body(dev, "edited7!")
+        write(self.folder, {"api/tax.py": ""})
+        output = command("build", folder=self.folder / "api", environment=self.environment).stderr
+        for reason in ("../common, which is left out: only `dev` adds it", "has its own tax.py"):
+            self.assertIn(reason, output)
 
     def test_slips_in_external_folders_leave_the_service_as_it_is(self) -> None:
         settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["..", "../absent"]}}}

@@ -1,5 +1,6 @@
 // Gives Python functions under `dev` the folders and files from outside their service that a deployment would include.
 import CloudFormation
+import Foundation
 import Functions
 import Runtime
 
@@ -8,8 +9,7 @@ struct ExternalFolders {
 
   /// For each entry that the service's folder lacks, a folder with a copy of it.
   func packages(for code: BuildRecipe.Source) -> [String] {
-    guard !context.isProduction else { return [] }
-    return (code.property("ExternalFolders")?.arrayValue ?? []).compactMap(\.stringValue).compactMap { entry in
+    (code.property("ExternalFolders")?.arrayValue ?? []).compactMap(\.stringValue).compactMap { entry in
       do {
         return try copy(BuildFiles.absolute(entry, in: code.path), for: code.path)
       } catch {
@@ -24,7 +24,14 @@ struct ExternalFolders {
       throw FunctionError("it contains the service itself; list the folders that the code imports")
     }
     let name: String = BuildFiles.name(path)
-    guard !BuildFiles.exists("\(service)/\(name)") else { return nil }
+    let own: String = "\(service)/\(name)"
+    if BuildFiles.exists(own) {
+      let targets: Set<String> = Set([own, path].map { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path })
+      guard targets.count > 1, BuildFiles.exists(path) else { return nil }
+      throw FunctionError("the service has its own \(Shown.text(name)), which is used instead")
+    }
+    // The copy can have files that the patterns exclude, so it must not be deployed.
+    guard !context.isProduction else { throw FunctionError("only `dev` adds it; copy it into the service's folder, or make it a layer") }
     context.inputs.insert(path)
     guard BuildFiles.exists(path) else { throw FunctionError("it does not exist; correct the path, which starts in the service's folder") }
     return try context.result(of: ["external", path], inputs: [path]) { output in

@@ -35,7 +35,7 @@ struct ServerlessFunctions {
     for settings in packages where settings.isMap { _ = service.keys.check(settings, as: .packaging) }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
       let effect: String = "so functions can read files that a deployment leaves out"
-      expansion.warn(at: patterns.origin, "the patterns of `package` apply fully only to Node.js bundles and Go programs, \(effect)")
+      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles and Go programs, \(effect)")
     }
   }
 
