@@ -79,6 +79,9 @@ class Leftovers(BuildCase):
         dev = self.serve({"template.yaml": {"Resources": stack["Resources"]}, "template.yml": stack, "src/index.py": HANDLER})
         for line in ("run `tidegate dev template.yml`", "add `Transform: AWS::Serverless-2016-10-31`", name + " has no value"):
             self.assertIn(line, dev.process.output)
+        dev = self.serve({"app/template.yaml": stack | {"Transform": "AWS::Serverless-2016-10-13"}, "app/template.yml": stack,
+                          "app/src/index.py": HANDLER})
+        self.assertIn("app/template.yaml has SAM's resource types", dev.process.output)
 
     def test_a_git_conflict_is_named(self) -> None:
         self.project({"template.yaml": "Resources:\n<<<<<<< HEAD\n  A: {}\n=======\n  B: {}\n>>>>>>> other\n"})

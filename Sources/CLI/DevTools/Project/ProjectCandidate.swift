@@ -68,7 +68,11 @@ struct ProjectCandidate {
   }
 
   /// Of variants, the least is served.
-  private var order: [Int] { [isConventional ? 0 : 1, hasErrors ? 1 : 0, -recipes.count, file.count] }
+  private var order: [Int] {
+    // As in the current folder, `template.yaml` comes before `template.yml`.
+    let length: Int = file.count + (BuildFiles.name(file) == "template.yml" ? 2 : 0)
+    return [isConventional ? 0 : 1, hasErrors ? 1 : 0, -recipes.count, length]
+  }
 
   /// Whether most functions have the same code, or the same ids in files such as `api.yaml` and `api-simple.yaml`.
   private func isVariant(of other: ProjectCandidate) -> Bool {
