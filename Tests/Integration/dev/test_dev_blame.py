@@ -61,7 +61,7 @@ def queried(event):
 def cased(event):
     return event["headers"]["host"]
 def divided(event):
-    return chr(len(event) / 2)
+    return list(event)[:len(event) / 2]
 def renamed(event):
     import renaming
 def started(event):

@@ -30,7 +30,7 @@ class OptionsNamed(BuildCase):
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
         self.assertEqual(dev.get("/Prod/hello").status, 403)
         dev.wait_for("resource policy allows this caller and its address")
-        self.assertIn("for the account 111122223333 allow and deny nothing here", dev.process.output)
+        self.assertIn("with the account 111122223333 matches no route here", dev.process.output)
         self.assertIn("names the account 111122223333, but the account here is 000000000000", dev.process.output)
 
     def test_a_mapping_without_the_stage_lists_its_keys(self) -> None:

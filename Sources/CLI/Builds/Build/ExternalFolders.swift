@@ -28,10 +28,10 @@ struct ExternalFolders {
     if BuildFiles.exists(own) {
       let targets: Set<String> = Set([own, path].map { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path })
       guard targets.count > 1, BuildFiles.exists(path) else { return nil }
-      throw FunctionError("the service has its own \(Shown.text(name)), which is used instead")
+      throw FunctionError("the service has its own \(Shown.text(name)), which is used instead; merge the two, and remove that entry")
     }
     // The copy can have files that the patterns exclude, so it must not be deployed.
-    guard !context.isProduction else { throw FunctionError("only `dev` adds it; copy it into the service's folder, or make it a layer") }
+    guard !context.isProduction else { throw FunctionError("only `dev` adds it; link or move it into the service's folder") }
     context.inputs.insert(path)
     guard BuildFiles.exists(path) else { throw FunctionError("it does not exist; correct the path, which starts in the service's folder") }
     return try context.result(of: ["external", path], inputs: [path]) { output in

@@ -63,7 +63,7 @@ struct DevProject {
       }
       let isTemplate: Bool = StackDefinition.isTemplate(root)
       let usesSAM: Bool = root[at: "Resources"].members.contains { $0.value[text: "Type"]?.hasPrefix("AWS::Serverless::") == true }
-      if usesSAM, generated.isEmpty, !root[at: "Transform"].text().contains("AWS::Serverless-2016-10-31") {
+      if usesSAM, generated.isEmpty, !root[at: "Transform"].text().contains(#""AWS::Serverless-2016-10-31""#) {
         notices.append("warning: \(file) has SAM's resource types; add `Transform: AWS::Serverless-2016-10-31` before you deploy")
       }
       try reader.read((isTemplate ? [file] : []) + options.siblings, evaluations: options.project.evaluations)
@@ -141,7 +141,7 @@ struct DevProject {
     }
     for account in Set(stack.policyAccounts).sorted() {
       let local: String = ExecuteAPISettings().account
-      notices.append("warning: a resource policy's statements for the account \(account) allow and deny nothing here; write \(local) or *")
+      notices.append("warning: a resource policy's ARN with the account \(account) matches no route here; for that, write \(local) or *")
     }
     if stack.inventory.withholdsTriggers {
       notices.append("warning: no trigger of \(settings.name) is started, because it would consume the events at AWS")
