@@ -24,6 +24,7 @@ public final class ThreadPool: Sendable {
     var idle: [Member] = []
     /// The caller bounds its length.
     var queued: [Job] = []
+    var isClosed: Bool = false
   }
 
   private static let idleTimeout: DispatchTimeInterval = .seconds(30)
@@ -51,6 +52,15 @@ public final class ThreadPool: Sendable {
     if needsThread { start(Member(self, job)) }
   }
 
+  /// Ends each thread as soon as it has no job, instead of after the idle timeout. Queued and later jobs still run.
+  public func close() {
+    state.withLock { state in
+      state.isClosed = true
+      for member in state.idle { member.wake.signal() }
+      state.idle = []
+    }
+  }
+
   // SAFETY: the thread takes over the reference that is passed to it. If it cannot start, the reference is released here.
   private func start(_ member: Member) {
     var (attributes, thread): (pthread_attr_t, pthread_t) = (pthread_attr_t(), pthread_t())
@@ -75,19 +85,24 @@ public final class ThreadPool: Sendable {
   }
 
   private func work(as member: Member) {
-    repeat { runJob(of: member) } while waitForJob(member)
+    while runJob(of: member), waitForJob(member) {}
   }
 
-  private func runJob(of member: Member) {
+  /// False if the thread must end.
+  private func runJob(of member: Member) -> Bool {
     let job: Job? = member.job.take()
     job?()
     // Releasing the job frees its share of the budget. The call that gets the share should find this thread idle.
-    withExtendedLifetime(job) {
+    return withExtendedLifetime(job) {
       state.withLock { state in
-        guard !state.queued.isEmpty else { return state.idle.append(member) }
+        guard !state.queued.isEmpty else {
+          if state.isClosed { state.threads -= 1 } else { state.idle.append(member) }
+          return !state.isClosed
+        }
         let next: Job = state.queued.removeFirst()
         member.job.set(next)
         member.wake.signal()
+        return true
       }
     }
   }

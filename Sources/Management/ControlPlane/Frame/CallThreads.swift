@@ -36,6 +36,10 @@ struct CallThreads: Sendable {
     service == .lambda && request.method == "POST" && request.path.hasSuffix("/invocations")
   }
 
+  func close() {
+    for pool in [general, invocations, templates] { pool.close() }
+  }
+
   /// Does not block.
   func run(_ request: SignedRequest, _ service: ServiceName, _ job: @escaping ThreadPool.Job) {
     if CallThreads.isInvocation(request, service) { return invocations.run(job) }

@@ -55,7 +55,10 @@ public final class ControlDispatcher: Sendable {
   public func service(_ name: ServiceName) -> (any ControlService)? { services.withLock { $0[name] } }
 
   /// Releases the services, which may refer to this dispatcher.
-  public func close() { services.withLock { $0 = [:] } }
+  public func close() {
+    services.withLock { $0 = [:] }
+    threads.close()
+  }
 
   /// Runs a call that `authenticate` has accepted. Does not block.
   /// - Parameter completion: called once, on any thread.

@@ -23,6 +23,8 @@ final class StackRunner: Sendable {
 
   init(_ environment: StackEnvironment) { self.environment = environment }
 
+  deinit { threads.close() }
+
   /// Tries for the lease of each unfinished operation once a second, until the node stops.
   /// - Parameter seen: the stacks of the previous round. A newer operation is left to the node that began it.
   func watch(_ store: RecordStore, seen: Set<String> = []) {
