@@ -73,6 +73,7 @@ class Obstacles(BuildCase):
         self.assert_body(dev, "own")
         for reason in ("it contains the service", "it does not exist"):
             self.assertIn("left out: " + reason, dev.process.output)
+        self.assertIn("left out: it does not exist", command("build", folder=self.folder / "api", environment=self.environment).stderr)
 
     def test_steps_come_from_the_state_of_the_failed_code(self) -> None:
         dev = self.serve({"src/index.py": MISTAKES, "lib/common.py": "", "template.yaml": template(

@@ -30,10 +30,10 @@ struct ExternalFolders {
       guard targets.count > 1, BuildFiles.exists(path) else { return nil }
       throw FunctionError("the service has its own \(Shown.text(name)), which is used instead; merge the two, and remove that entry")
     }
-    // The copy can have files that the patterns exclude, so it must not be deployed.
-    guard !context.isProduction else { throw FunctionError("only `dev` adds it; link or move it into the service's folder") }
     context.inputs.insert(path)
     guard BuildFiles.exists(path) else { throw FunctionError("it does not exist; correct the path, which starts in the service's folder") }
+    // The copy can have files that the patterns exclude, so it must not be deployed.
+    guard !context.isProduction else { throw FunctionError("only `dev` adds it; link or move it into the service's folder") }
     return try context.result(of: ["external", path], inputs: [path]) { output in
       if BuildFiles.isFolder(path) {
         try BuildFiles.copySource(path, to: "\(output)/\(name)", skipping: BuildContext.generatedNames)

@@ -141,7 +141,7 @@ struct DevProject {
     }
     for account in Set(stack.policyAccounts).sorted() {
       let local: String = ExecuteAPISettings().account
-      notices.append("warning: a resource policy's ARN with the account \(account) matches no route here; for that, write \(local) or *")
+      notices.append("warning: a resource policy's ARN with the account \(account) matches no route here; use \(local) or * instead")
     }
     if stack.inventory.withholdsTriggers {
       notices.append("warning: no trigger of \(settings.name) is started, because it would consume the events at AWS")

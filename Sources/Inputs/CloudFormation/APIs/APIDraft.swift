@@ -25,9 +25,6 @@ final class APIDraft {
   /// Set if another template creates the API and serves these routes.
   var shared: SharedAPI?
 
-  /// - Parameters:
-  ///   - body: the property with an inline document.
-  ///   - location: the property with the location of a document.
   /// The local file that the CDK would upload to this location. Nil if the user has named another file for it.
   private static func asset(for location: String, of resource: Resource) -> Node? {
     let expansion: Expansion = resource.expansion
@@ -38,6 +35,9 @@ final class APIDraft {
     return expansion.exists(Expansion.path(text, besides: resource.template.file)) ? path : nil
   }
 
+  /// - Parameters:
+  ///   - body: the property with an inline document.
+  ///   - location: the property with the location of a document.
   init(_ resource: Resource, kind: APISettings.Flavour, body: String = "", location: String = "") {
     self.resource = resource
     self.kind = kind

@@ -243,8 +243,9 @@ def mistake(error: BaseException) -> str:
     if "builtin_function_or_method" in str(error) or "<class 'type'>" in str(error):
         return builtin_step(error, file, node, scope)
     values = operands(source(file, node), scope)
-    if spelling_step(error, values, source(file, node)):
-        return spelling_step(error, values, source(file, node))
+    respelling = spelling_step(error, values, source(file, node))
+    if respelling:
+        return respelling
     headers = [name for name, each in values.items() if type(each) is str and each.startswith("Bearer ")]
     is_received = any(values[name] in str(inputs.event_fields) for name in headers)
     is_for_others = re.search(r"split|replace|strip|removeprefix|\[\d|Bearer|headers", source(file, node))
