@@ -110,6 +110,8 @@ class LocalServices(Case):
             session = self.probe(f"{users}.initiate_auth(ClientId=env['Client'], AuthFlow='USER_PASSWORD_AUTH', AuthParameters={login})")
             token = session["AuthenticationResult"]["AccessToken"]
             self.assertIn("event_id", json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "==")))
+            for wrong, reason in (("Bearer " + token, "not verify"), (session["AuthenticationResult"]["IdToken"], "Invalid Access")):
+                self.assertIn(reason, self.probe(f"{users}.get_user(AccessToken={wrong!r})", 500))
             self.probe(f"{users}.global_sign_out(AccessToken={token!r})")
             self.assertIn("has been revoked", self.probe(f"{users}.get_user(AccessToken={token!r})", 500))
         self.probe(f"{users}.admin_create_user(UserPoolId=env['Pool'], Username='bob')")

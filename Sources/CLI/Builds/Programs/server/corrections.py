@@ -66,11 +66,9 @@ def fetch_unprojected_attributes(original: Function, item: Document, table: Docu
 
 
 @replaces(cognito, "_run_idp_handler")
-def refuse_revoked_token(original: Function, handler: Function, action: str, request: Document) -> Any:
-    claims = cognito._token_claims(str(request.get("AccessToken"))) or {}
-    if str(claims.get("origin_jti")) in cognito._revoked_tokens:
-        return cognito.error_response_json("NotAuthorizedException", "Access Token has been revoked", 400)
-    return original(handler, action, request)
+def check_access_token(original: Function, handler: Function, action: str, request: Document) -> Any:
+    """MiniStack refuses an expired, revoked or wrong token only in a mode that also checks signatures and confirmation codes."""
+    return original(lambda data: cognito._access_token_error(data) or handler(data), action, request)
 
 
 @replaces(cognito, "_apply_pretoken_trigger")
