@@ -193,6 +193,16 @@ class Builders(ImageCase):
         self.assertEqual([self.result("f"), self.result("g")], ["built", "own"])
         self.require_one_build("--build-arg=A=b")
 
+    def test_a_failed_build_is_repeated_only_after_an_edit(self) -> None:
+        script = self.cache / "bin/docker"
+        script.write_text(script.read_text() + f"[ -e {self.folder}/app/fixed ]\n")
+        metadata = {"DockerContext": "app", "Dockerfile": "Other"}
+        write(self.folder, {"template.json": template(F={**image_function("f:latest"), "Metadata": metadata})})
+        with Dev(self.folder, environment=self.environment) as dev:
+            self.assertEqual((dev.get("/").status, (self.cache / "calls").read_text().count("build --tag")), (501, 1))
+            write(self.folder, {"app/fixed": ""})
+            wait_until(lambda: dev.get("/").status == 200, "the image is built")
+
     def test_a_missing_builder_is_named(self) -> None:
         self.declare("f:latest")
         outcome = command("build", folder=self.folder, environment={**self.environment, "TIDEGATE_IMAGE_BUILDER": "", "PATH": "/absent"})

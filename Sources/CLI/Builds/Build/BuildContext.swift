@@ -82,16 +82,21 @@ public final class BuildContext {
   /// An entry of the cache that needs the network. A failure is not repeated at each edit.
   /// - Parameter title: completes "cannot install".
   func install(_ title: String, kind: String, key: [String], fill: (String) throws -> Void) throws -> String {
-    let failure: String? = remembersFailures ? sessionFolder.map { "\($0)/failures/\(cache.digest(key))" } : nil
-    if let message = failure.flatMap(BuildFiles.text) { throw FunctionError(message) }
-    do {
-      return try cache.entry(kind, key: key) {
+    try rememberingFailure(key, prefix: "cannot install \(title): ") {
+      try cache.entry(kind, key: key) {
         progress("Installing \(title)")
         installations += 1
         try fill($0)
       }
-    } catch {
-      let message: String = "cannot install \(title): \(error)"
+    }
+  }
+
+  /// Under `dev`, a step that has failed with this key throws the same error again without running.
+  func rememberingFailure(_ key: [String], prefix: String = "", _ step: () throws -> String) throws -> String {
+    let failure: String? = remembersFailures ? sessionFolder.map { "\($0)/failures/\(cache.digest(key))" } : nil
+    if let message = failure.flatMap(BuildFiles.text) { throw FunctionError(message) }
+    do { return try step() } catch {
+      let message: String = "\(prefix)\(error)"
       if let failure { try? BuildFiles.write(message, to: failure) }
       throw FunctionError(message)
     }

@@ -46,7 +46,8 @@ struct ImageBuilder {
           // In OCI's format, these tools would ignore a Dockerfile's SHELL.
           let format: [String: String] = ["BUILDAH_FORMAT": "docker"]
           let arguments: [String] = start + options + ["--tag", tag, "--file", file, folder]
-          try context.run(ExternalCommand(arguments, in: folder, adding: format))
+          let state: [String] = [folder, file].map { BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames) }
+          _ = try context.rememberingFailure(identity + state) { try context.run(ExternalCommand(arguments, in: folder, adding: format)) }
           try export(tag, from: engine, to: output)
           return []
         }
