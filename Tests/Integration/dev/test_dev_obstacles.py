@@ -1,5 +1,6 @@
 """Projects as they are found in repositories: with partial build output, stray files and mistakes."""
 import json
+import re
 import subprocess
 import unittest
 
@@ -53,27 +54,31 @@ def repeated(**first: object) -> dict[str, object]:
 class Obstacles(BuildCase):
     def test_a_plugin_and_package_patterns_add_external_folders(self) -> None:
         settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["../libs/prices/"]}},
-                    "package": {"patterns": ["../common/text/*.py", "!../old/**", "../*.md", "../tax.py"]}}
+                    "package": {"patterns": ["../common/text/*.py", "!../old/**", "../*.md", "../tax.py", "!**/local.py"]}}
         code = "from prices.net import WORD\nfrom common.text.end import END\nfrom tax import TAX\n"
         code += "def handler(*_): return {'statusCode': 200, 'body': WORD + TAX + END}"
         dev = self.serve({"api/serverless.yml": service() | settings, "api/index.py": code, "libs/prices/net.py": "WORD = 'first'",
-                          "old/prices/net.py": "WORD = 'other'", "common/text/end.py": "END = '.'", "tax.py": "TAX = '7'"})
+                          "old/prices/net.py": "WORD = 'other'", "common/text/end.py": "END = '.'", "tax.py": "TAX = '7'",
+                          "common/text/local.py": "", "common/text/keys.txt": "", "api/common/own.py": ""})
         self.assert_body(dev, "first7.")
         write(self.folder, {"libs/prices/net.py": "WORD = 'edited'", "common/text/end.py": "END = '!'"})
         self.assert_body(dev, "edited7!")
         write(self.folder, {"api/tax.py": ""})
         output = command("build", folder=self.folder / "api", environment=self.environment).stderr
-        for reason in ("../common, which is left out: only `dev` adds it", "has its own tax.py"):
-            self.assertIn(reason, output)
+        self.assertEqual(re.findall(r"the service includes (\S+), which", output), ["../*.md", "tax.py"])
+        shipped = [path.name for path in (self.folder / "api/.tidegate/build").glob("*/packages/**/*.*")]
+        self.assertEqual(sorted(shipped), ["end.py", "net.py", "tax.py"])
 
     def test_slips_in_external_folders_leave_the_service_as_it_is(self) -> None:
         settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["..", "../absent"]}}}
         code = "def handler(*_): return {'statusCode': 200, 'body': '%s'}"
         dev = self.serve({"api/serverless.yml": service() | settings, "api/index.py": code % "own", "index.py": code % "other"})
         self.assert_body(dev, "own")
-        for reason in ("it contains the service", "it does not exist"):
-            self.assertIn("left out: " + reason, dev.process.output)
-        self.assertIn("left out: it does not exist", command("build", folder=self.folder / "api", environment=self.environment).stderr)
+        for reason in ("a folder that contains the service", "../absent, which does not exist"):
+            self.assertIn(reason, dev.process.output)
+        write(self.folder, {"absent/x.py": ""})
+        (self.folder / "absent/linked").symlink_to("../api")
+        self.assertIn("do not follow the link", command("build", folder=self.folder / "api", environment=self.environment).stderr)
 
     def test_steps_come_from_the_state_of_the_failed_code(self) -> None:
         dev = self.serve({"src/index.py": MISTAKES, "lib/common.py": "", "template.yaml": template(

@@ -97,7 +97,7 @@ struct FunctionBuilder {
     }
     try replacePublicLayers(in: &built)
     if isNode, built.handler == nil { built.packages += try node.sdk(besides: built.packages) }
-    let external: [String] = recipe.code.map(ExternalFolders(context: context).packages) ?? []
+    let external: [String] = try recipe.code.map { try ExternalFolders(code: $0, context: context).packages() } ?? []
     built.packages += external
     if isPython, !context.isProduction {
       let listed: [String] = try packagesListedElsewhere(for: built)

@@ -40,8 +40,15 @@ struct PackagePatterns {
     for base in Set(bases) {
       let homes: [String] = [folder] + (base.first == "node_modules" ? modules.map(BuildFiles.parent) : [])
       guard let start = homes.map({ ([$0] + base).joined(separator: "/") }).first(where: BuildFiles.exists) else { continue }
-      let below: [String] =
-        BuildFiles.isFolder(start) ? try BuildFiles.list(start, skipping: BuildContext.generatedNames).entries.map { "/" + $0.path } : [""]
+      let entries = BuildFiles.isFolder(start) ? try BuildFiles.list(start, skipping: BuildContext.generatedNames).entries : nil
+      for entry in entries ?? [] where base.first != "node_modules" {
+        guard case .link = entry.kind, BuildFiles.isFolder("\(start)/\(entry.path)") else { continue }
+        let parts: [String] = base + entry.path.components(separatedBy: "/")
+        guard includes(parts), !bases.contains(where: { $0.starts(with: parts) }) else { continue }
+        let name: String = Shown.text(parts.joined(separator: "/"))
+        report("warning: wildcards do not follow the link \(name), so its files are left out; add the pattern \(name)/**")
+      }
+      let below: [String] = entries?.map { "/" + $0.path } ?? [""]
       for path in below where BuildFiles.isFile(start + path) {
         let parts: [String] = base + path.split(separator: "/").map(String.init)
         // As in the framework's archives, a file from above the service loses its `../`.

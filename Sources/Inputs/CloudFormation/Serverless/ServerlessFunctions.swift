@@ -34,8 +34,8 @@ struct ServerlessFunctions {
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
     for settings in packages where settings.isMap { _ = service.keys.check(settings, as: .packaging) }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
-      let effect: String = "so functions can read files that a deployment leaves out"
-      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles and Go programs, \(effect)")
+      let effect: String = "so other functions can read files of the service that a deployment leaves out"
+      expansion.warn(at: patterns.origin, "the patterns of `package` exclude files only from Node.js bundles and Go programs, \(effect)")
     }
   }
 
@@ -114,15 +114,12 @@ struct ServerlessFunctions {
   }
 
   /// What a pattern such as `../common/**` or serverless-package-external adds to the service. A function with a `module` gets neither.
-  private func externalFolders(of function: Node) -> Node {
+  private func externalFiles(of function: Node) -> Node {
     let linked: [Node] = service.plugins.has("package-external") ? custom["packageExternal"]["external"].items : []
-    let included: [String] = patterns(of: function).compactMap(\.knownText).compactMap { pattern in
-      let parts: [String] = pattern.parts(separatedBy: "/").filter { $0 != "." }
-      guard let top = parts.firstIndex(where: { $0 != ".." }), top > 0, parts[top].isWord(allowing: "_-.") else { return nil }
-      return parts[...top].joined(separator: "/")
-    }
-    let all: [String] = linked.compactMap(\.knownText) + Set(included).sorted()
-    return all.isEmpty || !function["module"].isNull ? .null : Node(all.map { Node($0) })
+    func isOutside(_ pattern: String) -> Bool { pattern.parts(separatedBy: "/").first { $0 != "." } == ".." }
+    let texts: [String] = patterns(of: function).compactMap(\.knownText).filter { isOutside($0) || $0.hasPrefix("!") }
+    guard function["module"].isNull, !linked.isEmpty || texts.contains(where: isOutside) else { return .null }
+    return ["Linked": Node(linked.compactMap(\.knownText).map { Node($0) }), "Patterns": Node(texts.map { Node($0) })]
   }
 
   /// What the plug-ins would build, as the `Metadata` that the builders read.
@@ -140,7 +137,7 @@ struct ServerlessFunctions {
         "WSGIApplication": isWSGI ? inModule : .null, "TextMimeTypes": custom["wsgi"]["textMimeTypes"],
         "RequirementsFile": custom["pythonRequirements"]["fileName"], "PackageFolders": Node(custom["pythonRequirements"]["vendor"].items),
         "PreferredManifest": preferred, "ZipsPackages": custom["pythonRequirements"]["zip"],
-        "HasWSGIAdapter": service.plugins.has("wsgi") && !isWSGI ? "true" : .null, "ExternalFolders": externalFolders(of: function),
+        "HasWSGIAdapter": service.plugins.has("wsgi") && !isWSGI ? "true" : .null, "ExternalFiles": externalFiles(of: function),
       ]
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }
