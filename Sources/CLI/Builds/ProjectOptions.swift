@@ -91,6 +91,16 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
     try TemplateFile.document(file, build: evaluations[BuildFiles.absolute(file)])
   }
 
+  /// For the `--value` options that no stack reads. What a project's own programs read is not known.
+  /// - Parameter frameworks: the projects that generate templates.
+  public func warningsAboutValues(in stacks: [StackDefinition], frameworks: [FrameworkProject] = []) -> [String] {
+    let runsPrograms: Bool = !evaluations.isEmpty || stacks.contains { !$0.inventory.programVariables.isEmpty }
+    let checked: [String: String] = values.filter { name, _ in
+      !(runsPrograms && name.hasPrefix("env:")) && !frameworks.contains { $0.reads(name) }
+    }
+    return StackDefinition.warnings(about: checked, in: stacks).map { "warning: " + $0 }
+  }
+
   public func stack(template: String) -> Configuration.Stack {
     let absolute: String = URL(fileURLWithPath: template).standardizedFileURL.path
     var stack = Configuration.Stack(name: Configuration.Stack.defaultName(forTemplate: absolute), template: template)

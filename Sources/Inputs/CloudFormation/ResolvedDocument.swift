@@ -47,7 +47,7 @@ private final class UserValues: Namespace {
   }
 
   func condition(_ name: String, at origin: Origin?) -> Truth {
-    if let holds = expansion.inputs.values[name].flatMap({ Node($0).flag }) { return .known(holds) }
+    if let holds = expansion[given: name].flatMap({ Node($0).flag }) { return .known(holds) }
     return .unknown([expansion.missing(name, example: .yaml("true"), at: origin, "the condition \(Shown.text(name)) must be true or false")]
     )
   }

@@ -67,6 +67,17 @@ extension StackDefinition {
     if inputs.takesInventory, !expansion.isRefused { inventory = StackInventory(stack) }
     if inputs.takesOutline, !expansion.isRefused { outline = StackOutline(catalog, apis: apis, keySettings, domainSettings) }
     files = [template.file] + expansion.files
+    // `dev` and deployments read more values for a resource than the expansion does.
+    let ids: Set<Substring> = Set(stack.allResources.map { $0.id[...] })
+    let unread: Set<String> = expansion.isRefused ? [] : Set(inputs.values.keys).subtracting(expansion.usedValues)
+    unusedValues = unread.filter { !ids.contains($0.prefix { $0 != "." }) }
+  }
+
+  /// A warning for each of the user's `values` that none of these stacks uses.
+  public static func warnings(about values: [String: String], in stacks: [StackDefinition]) -> [String] {
+    values.keys.filter { name in stacks.allSatisfy { $0.unusedValues.contains(name) } }.sorted().map {
+      "the value \(Shown.text($0)) has no effect, because nothing reads it; correct its name, or remove it"
+    }
   }
 
   /// How the base path of the API's own document is imported.

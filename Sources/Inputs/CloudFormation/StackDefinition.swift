@@ -83,6 +83,8 @@ public struct StackDefinition: Sendable {
   public var companionResources: [CompanionResource] = []
   /// The entries that `values` lacked, also those that nothing turned out to need.
   public var missingNames: [String] = []
+  /// The names in `TemplateInputs.values` that were not read and that belong to no resource.
+  public var unusedValues: Set<String> = []
   public var findings: [TemplateFinding] = []
   /// Every file that was read or looked for, so that `tidegate dev` can watch them.
   public var files: [String] = []

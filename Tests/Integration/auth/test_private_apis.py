@@ -1,6 +1,7 @@
 """Resource policies on routes without an authorizer, private APIs and listeners, and lists of client addresses."""
 import contextlib
 import json
+import re
 import unittest
 
 from support.harness import Gateway, configuration, free_port, loopback
@@ -98,6 +99,20 @@ class Restrictions(unittest.TestCase):
         self.assertIn("allowed by statement 1 of the resource policy", explained(OFFICE, f"{OWN}/prod/pets"))
         self.assertIn("denied by statement 2 of the resource policy", explained(OTHER, f"{OWN}/prod/pets"))
         self.assertIn("denied for 192.0.2.66", explained(PUBLIC, "listed.test/", "--client", "192.0.2.66"))
+
+
+class CopiedPolicy(unittest.TestCase):
+    def test_a_denial_for_the_api_at_aws_causes_a_warning_until_the_names_match(self):
+        copied = policy(EVERYBODY, statement("Deny", "arn:aws:execute-api:eu-west-1:111122223333:abc/*/GET/admin", Principal="*"))
+        own = {"openapi": "api.json", "stages": {"prod": {}, "test": {}}}
+        plain = {"name": "plain", "hosts": ["plain.test"], "policy": copied, "routes": {"$default": {"upstream": "main"}}}
+        matching = {"apis": [own | {"id": "abc"}], "execute_api": {"account": "111122223333", "region": "eu-west-1"}}
+        for settings, subjects in (({"apis": [own, plain]}, ["api.json", "plain"]), (matching, [])):
+            files = {"api.json": document({"/admin": {"get": proxied(1)}}, policy=copied), "tidegate.yaml": configuration(1, **settings)}
+            with Project(files) as folder:
+                done = command("validate", folder=folder)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(re.findall(r"([\w.]+): statement 2 of the resource policy names", done.stdout + done.stderr), subjects)
 
 
 class WithoutPolicy(unittest.TestCase):

@@ -1,5 +1,6 @@
 """`tidegate dev` runs the custom resources that load data."""
 import json
+import re
 import unittest
 
 from support.serverless import Project, function, write
@@ -39,7 +40,7 @@ class CustomResources(Case):
             "Upload": upload(self.folder / "data"), "Foreign": upload(self.enterContext(Project({"other.txt": ""})))}
         write(self.folder, files)
         with self.start("--value", "Waived=ignore", "--value", "God=ignore") as dev:
-            self.assertRegex(dev.process.output, "God=ignore names no resource.*Good")
+            self.assertEqual(re.findall(r"the value (\S+) has no effect", dev.process.output), ["God"])
             self.assertEqual(self.probe(IDS), ["Create1", "call"], dev.process.output)
             self.assertEqual(self.probe("aws('s3').head_object(Bucket=env['Bucket'], Key='a/b.txt')['ContentType']"), "text/plain")
             self.assertRegex(dev.process.output, "Foreign failed: .*outside the project")

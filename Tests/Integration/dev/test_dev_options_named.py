@@ -30,8 +30,8 @@ class OptionsNamed(BuildCase):
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
         self.assertEqual(dev.get("/Prod/hello").status, 403)
         dev.wait_for("resource policy allows this caller and its address")
-        self.assertIn("with the account 111122223333 matches no route here", dev.process.output)
-        self.assertIn("names the account 111122223333, but the account here is 000000000000", dev.process.output)
+        for line in ("warning: ", "resource policy allows this caller"):
+            self.assertRegex(dev.process.output, line + ".*111122223333:., which matches no route, because this API is .*:000000000000:")
 
     def test_a_mapping_without_the_stage_lists_its_keys(self) -> None:
         stack = template(Hello=python(Environment={"Variables": {"A": {"Fn::FindInMap": ["Sizes", {"Ref": "Stage"}, "a"]}}}))

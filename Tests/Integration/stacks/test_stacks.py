@@ -4,6 +4,7 @@ import hashlib
 import io
 import json
 import os
+import re
 import shutil
 import socket
 import stat
@@ -215,6 +216,20 @@ class Addresses(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertIn("OWN_URL has this stack's API at amazonaws.com", result.stderr)
         self.assertNotIn("OTHER_URL", result.stderr)
+
+
+class Values(unittest.TestCase):
+    def test_a_value_that_nothing_reads_gets_a_warning(self):
+        values = {"shop-queue": "a", "shop-qeue": "b", "Table": "c", "Tabel.Arn": "d"}
+        stack = template(Hello=function("/hello", Environment={"Variables": {"A": {"Fn::ImportValue": "shop-queue"}}}),
+                         Table={"Type": "AWS::Serverless::SimpleTable"})
+        options = ["app/template.yaml"] + [f"--value={name}={value}" for name, value in values.items()]
+        with Project({"tidegate.yaml": node_settings(stacks=[STACK[0] | {"values": values}]), "app/src/index.js": "",
+                      "app/template.yaml": stack}) as folder:
+            for arguments in (["validate"], ["import", *options], ["build", *options]):
+                result = command(*arguments, folder=folder, environment={"XDG_CACHE_HOME": str(folder / "cache")})
+                self.assertEqual(result.returncode, 0, result.stderr)
+                self.assertEqual(re.findall(r"the value (\S+) has no effect", result.stdout + result.stderr), ["Tabel.Arn", "shop-qeue"])
 
 
 class Packages(unittest.TestCase):

@@ -71,6 +71,18 @@ import Testing
     #expect(#expect(throws: PolicyError.self) { try policy("{\(members)}") }?.path.last == place)
   }
 
+  @Test(arguments: [
+    ("*", false), ("execute-api:/*", false), ("arn:aws:execute-api:*", false), ("arn:aws:execute-api:us-*:*:a?i/prod/*", false),
+    ("arn:aws:execute-api:${aws:RequestedRegion}:*:api/*", false), ("arn:aws:lambda:*:222222222222:*", false),
+    ("arn:aws:execute-api:*:222222222222:*', 'execute-api:/*", false), ("arn:aws:execute-api:*:222222222222:*", true),
+    ("arn:aws:execute-api:eu-*:*", true), ("arn:aws:execute-api:*:*:api2/*", true), ("arn:aws-cn:execute-api:*:*:*", true),
+  ])
+  func aStatementAboutAnotherAPICausesAWarning(_ resources: String, _ expected: Bool) throws {
+    let denial: PolicyDocument = try policy("{'Effect': 'Deny', 'Principal': '*', 'Action': '*', 'Resource': ['\(resources)']}", .resource)
+    #expect(denial.warnings.count == (expected ? 1 : 0))
+    if expected { #expect(denial.evaluate(request()) == .implicitDeny) }
+  }
+
   @Test func statementsAboutOtherServicesMayUseTheirKeys() throws {
     let other: String = "{'Effect': 'Deny', 'Action': 's3:*', 'Resource': '*', 'Condition': {'StringLike': {'s3:prefix': 'a'}}}"
     #expect(try policy(other).evaluate(request()) == .implicitDeny)

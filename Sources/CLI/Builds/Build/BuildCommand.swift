@@ -91,7 +91,7 @@ public struct BuildCommand {
     for name in BuildFiles.names(in: folder) where name.hasPrefix(BuildCommand.partPrefix) && !text.contains(name) {
       BuildFiles.remove("\(folder)/\(name)")
     }
-    for notice in context.notices { NodeCommands.complain(notice) }
+    for notice in context.notices + evaluated.warningsAboutValues(in: [stack]) { NodeCommands.complain(notice) }
     print("Built \(manifest.functions.count) of \(stack.recipes.count) functions. Name the result in tidegate.yaml:\n")
     print("stacks:\n  - template: \(JSONValue.string(file).text())\n    build: \(JSONValue.string(BuildFiles.shown(folder)).text())")
   }

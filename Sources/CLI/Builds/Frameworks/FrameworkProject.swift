@@ -72,6 +72,10 @@ public struct FrameworkProject: Codable, Sendable {
     settings = values.filter { ["context:", "terraform:", marker.kind.rawValue + ":"].contains(where: $0.key.hasPrefix) }
   }
 
+  func reads(_ valueName: String) -> Bool {
+    valueName.hasPrefix(kind.rawValue + ":") || kind == .cdk && valueName.hasPrefix("context:")
+  }
+
   /// Projects whose names differ can be served together. Nil if this one must be served alone.
   public var siblingName: String? {
     switch kind {

@@ -89,6 +89,7 @@ struct DevProject {
         notices.append("warning: each of the \(apis.count) APIs needs a port, and 65535 is the last; pass a lower one with --listen")
       }
       notices += addressWarnings(reader, options)
+      if isTemplate { notices += options.project.warningsAboutValues(in: reader.stacks.map(\.definition), frameworks: options.frameworks) }
       reader.aws?.server.set("variable_digests", variableDigests(reader))
       configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
         .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map { withLocalURLs($0.entry, options) }))
@@ -138,10 +139,6 @@ struct DevProject {
     }
     for domain in stack.definition.domains where domain.trustStore != nil {
       notices.append("warning: the domain \(Shown.text(domain.name)) has mutual TLS, but the local ports ask for no certificate")
-    }
-    for account in Set(stack.policyAccounts).sorted() {
-      let local: String = ExecuteAPISettings().account
-      notices.append("warning: a resource policy's ARN with the account \(account) matches no route here; use \(local) or * instead")
     }
     if stack.inventory.withholdsTriggers {
       notices.append("warning: no trigger of \(settings.name) is started, because it would consume the events at AWS")

@@ -99,7 +99,7 @@ final class DevSession: DevelopmentSession {
       stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage }, notices: project?.notices ?? [],
       mistakes: project?.mistakes ?? [:],
       basePaths: basePaths.count == 1 ? basePaths[0] : [:], addressParameters: reader.stacks.flatMap(\.addressParameters),
-      policyAccounts: Set(reader.stacks.flatMap(\.policyAccounts)).sorted(),
+      policyWarnings: Set(stages.flatMap(\.restrictions.policyWarnings)).sorted(),
       definitions: project?.definitions ?? [:], reworded: options.rewording)
     return Snapshot(
       application: DevApplication(

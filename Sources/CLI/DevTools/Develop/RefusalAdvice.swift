@@ -20,8 +20,8 @@ struct RefusalAdvice: Sendable {
   /// By stage: the base path at which its custom domain has it.
   let basePaths: [String: String]
   let addressParameters: [String]
-  /// As `ProjectStack.policyAccounts`.
-  let policyAccounts: [String]
+  /// As `StageRestrictions.policyWarnings`, for all stages.
+  let policyWarnings: [String]
   /// As `DevProject.definitions`.
   let definitions: [String: APIDefinition]
   let reworded: @Sendable (String) -> String
@@ -182,7 +182,7 @@ struct RefusalAdvice: Sendable {
       let options: String = addressParameters.map { "`--parameter \(Shown.text($0))=...`" }.joined(separator: " or ")
       return "\(reason); check that the API's resource policy allows this caller and its address, such as 127.0.0.1, "
         + (options.isEmpty ? "and change the policy or its --parameter" : "and set its addresses with \(options)")
-        + policyAccounts.map { "; its Resource names the account \($0), but the account here is \(ExecuteAPISettings().account)" }.joined()
+        + policyWarnings.map { "; " + $0 }.joined()
         + (exchange.identityFields.isEmpty ? "" : "; its authorizer must allow the call too")
     }
     if plans.contains(where: { $0.checkKind == .signature }) {

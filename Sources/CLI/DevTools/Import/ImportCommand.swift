@@ -81,6 +81,9 @@ public struct ImportCommand {
   ) {
     let stack = StackDefinition(template: template, inputs: inputs)
     var findings = stack.findings
+    for message in StackDefinition.warnings(about: values, in: [stack]) {
+      findings.append(TemplateFinding(.warning, file: template.file, position: nil, message: message))
+    }
     for api in stack.apis {
       let inspection = APIInspection(api.document, api.kind == .rest ? .rest : .http)
       let name = MissingValue.occurs(in: api.name) ? api.logicalID : api.name

@@ -51,13 +51,6 @@ struct CustomResources: Sendable {
         warnings.append("warning: the custom resource \(Shown.text(entry.logicalID)) does not run; if it loads data, do that with --setup")
       }
     }
-    guard !loaders.isEmpty else { return }
-    let declared: Set<String> = Set(reader.stacks.flatMap(\.inventory.resources).map(\.logicalID))
-    let running: String = loaders.map { Shown.text($0.id) }.joined(separator: ", ")
-    let ignored: [String] = values.keys.filter { values[$0] == "ignore" && $0.allSatisfy { $0.isLetter || $0.isNumber } }
-    for name in ignored.sorted() where !declared.contains(name) {
-      warnings.append("warning: --value \(Shown.text(name))=ignore names no resource, so these custom resources still run: \(running)")
-    }
   }
 
   /// It calls functions and waits for them, so it must not run on the main thread.

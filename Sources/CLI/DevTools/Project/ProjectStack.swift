@@ -212,19 +212,9 @@ struct ProjectStack {
     return Dictionary(folders.filter { !$0.1.isEmpty && options.values.values.contains($0.1) }) { $1 }.mapValues { BuildFiles.absolute($0) }
   }
 
-  private var policies: String { definition.apis.map { $0.document.root[at: "x-amazon-apigateway-policy"].text() }.joined() }
-
-  /// The accounts, other than the local one, of the APIs that its resource policies name.
-  var policyAccounts: [String] {
-    let accounts: [String] = policies.components(separatedBy: ":execute-api:").dropFirst().compactMap {
-      $0.components(separatedBy: ":").dropFirst().first
-    }
-    return accounts.filter { $0.count == 12 && $0.allSatisfy(\.isNumber) && $0 != ExecuteAPISettings().account }
-  }
-
   /// The parameters that hold an IP address of a resource policy.
   var addressParameters: [String] {
-    let policies: String = self.policies
+    let policies: String = definition.apis.map { $0.document.root[at: "x-amazon-apigateway-policy"].text() }.joined()
     return inventory.parameters.filter {
       let value: String = settings.parameters[$0.name] ?? settings.values[$0.name] ?? $0.value[text: "Default"] ?? ""
       return value.range(of: #"^\d+(\.\d+){3}"#, options: .regularExpression).map { policies.contains("\"" + value[$0]) } ?? false

@@ -21,11 +21,14 @@ public final class PolicyDocument: Sendable {
     let resources: [PolicyPattern]
     let negatesResources: Bool
     let conditions: [PolicyCondition]
+    /// Its first resource, if they all belong to other APIs than the policy's own.
+    let foreignResource: String?
 
     init(
       _ reference: StatementReference, isAllow: Bool, actions: UInt8, principals: PolicyPrincipals?, resources: [PolicyPattern],
-      negatesResources: Bool, conditions: [PolicyCondition]
+      negatesResources: Bool, conditions: [PolicyCondition], foreignResource: String?
     ) {
+      self.foreignResource = foreignResource
       (self.reference, self.isAllow, self.actions, self.principals) = (reference, isAllow, actions, principals)
       (self.resources, self.negatesResources, self.conditions) = (resources, negatesResources, conditions)
     }
@@ -37,6 +40,8 @@ public final class PolicyDocument: Sendable {
   public let name: String
   /// Whether a condition reads `User-Agent` or `Referer`. If not, the caller need not look them up.
   public let readsHeaders: Bool
+  /// One for each statement that names only other APIs, as a policy that is copied from AWS does.
+  public let warnings: [String]
   /// The denials come first, so the first statement that applies decides.
   private let statements: [Statement]
 
@@ -55,6 +60,12 @@ public final class PolicyDocument: Sendable {
     }
     let all: [Statement] = try PolicyReader(kind: kind, name: name, apiARN: apiARN).statements(of: json)
     self.name = name
+    warnings = all.compactMap { statement in
+      statement.foreignResource.map {
+        "\(statement.reference) names \(Shown.text($0)), which matches no route, because this API is \(apiARN ?? ""); "
+          + "write the resource as `execute-api:/STAGE/METHOD/PATH`"
+      }
+    }
     statements = all.filter { !$0.isAllow } + all.filter(\.isAllow)
     // A variable may name a header, too.
     readsHeaders =

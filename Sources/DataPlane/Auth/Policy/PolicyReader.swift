@@ -57,8 +57,9 @@ struct PolicyReader {
     _ json: JSONValue, number: Int, isAllow: Bool, actions: UInt8, hasVariables: Bool, at path: [String]
   ) throws(PolicyError) -> PolicyDocument.Statement {
     guard let resource = try either("Resource", in: json, at: path) else { throw PolicyError(path, "the statement has no Resource") }
-    let resources: [PolicyPattern] = try PolicyDocument.strings(resource.value, at: resource.path).map { text throws(PolicyError) in
-      PolicyPattern(try PolicyText(expanded(text), hasWildcards: true, hasVariables: hasVariables, at: resource.path), isARN: true)
+    let texts: [String] = try PolicyDocument.strings(resource.value, at: resource.path).map(expanded)
+    let resources: [PolicyPattern] = try texts.map { text throws(PolicyError) in
+      PolicyPattern(try PolicyText(text, hasWildcards: true, hasVariables: hasVariables, at: resource.path), isARN: true)
     }
     var conditions: [PolicyCondition] = []
     if let block = json["Condition"], !block.isNull {
@@ -70,7 +71,23 @@ struct PolicyReader {
     return PolicyDocument.Statement(
       StatementReference(policy: name, number: number, sid: json["Sid"]?.stringValue, negatesResources: resource.isNegated),
       isAllow: isAllow, actions: actions,
-      principals: try principals(of: json, at: path), resources: resources, negatesResources: resource.isNegated, conditions: conditions)
+      principals: try principals(of: json, at: path), resources: resources, negatesResources: resource.isNegated, conditions: conditions,
+      foreignResource: kind == .resource && texts.allSatisfy(isOfAnotherAPI) ? texts.first : nil)
+  }
+
+  /// Whether a resource names another API, account or region, and so matches no route.
+  private func isOfAnotherAPI(_ pattern: String) -> Bool {
+    let fields: [Substring] = pattern.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
+    guard let apiARN, fields.count > 3, fields[2] == "execute-api" else { return false }
+    var own: [Substring] = (apiARN + "/").split(separator: ":", maxSplits: fields.count - 1, omittingEmptySubsequences: false)
+    let start: Substring = own.removeLast()
+    // The last field also covers the stage, the method and the path, so only its text before any wildcard or variable is compared.
+    let literal: Substring = fields[fields.count - 1].prefix { !"*?$".contains($0) }
+    for (field, value) in zip(fields, own) {
+      if field.contains("$") { return false }
+      if !WildcardPattern(String(field)).matches(String(value)) { return true }
+    }
+    return !start.hasPrefix(literal) && !literal.hasPrefix(start)
   }
 
   private func actions(of json: JSONValue, at path: [String]) throws(PolicyError) -> UInt8 {

@@ -20,6 +20,7 @@ public struct StageRestrictions: Sendable {
   var policy: PolicyDocument?
 
   public var hasPolicy: Bool { policy != nil }
+  public var policyWarnings: [String] { policy?.warnings ?? [] }
 
   public init() {}
 

@@ -31,7 +31,7 @@ final class APIDraft {
     guard !expansion.inputs.isUploaded, resource.metadata("aws:asset:property").text == location else { return nil }
     let address: String = "s3://\(resource[location]["Bucket"].text ?? "")/\(resource[location]["Key"].text ?? "")"
     let path: Node = resource.metadata("aws:asset:path")
-    guard expansion.inputs.values[address] == nil, let text = path.knownText else { return nil }
+    guard expansion[given: address] == nil, let text = path.knownText else { return nil }
     return expansion.exists(Expansion.path(text, besides: resource.template.file)) ? path : nil
   }
 

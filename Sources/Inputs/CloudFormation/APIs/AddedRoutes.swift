@@ -60,7 +60,7 @@ public struct AddedRoutes: Sendable {
   static func attach(to draft: APIDraft) {
     let expansion: Expansion = draft.resource.expansion
     let name: String = valueName(of: draft.id)
-    guard !expansion.inputs.isUploaded, let text = expansion.inputs.values[name] else { return }
+    guard !expansion.inputs.isUploaded, let text = expansion[given: name] else { return }
     guard let parts = try? JSONValue.parse(text).arrayValue else { return draft.resource.fail("the value \(name) is not a JSON list") }
     for part in parts.map({ Node($0, at: draft.resource.origin) }) {
       expansion.reportedElsewhere.formUnion(part.unresolved)

@@ -48,7 +48,7 @@ struct RouteAuthorization {
     guard let authorizer = stack.resource(id, ofType: isREST ? "AWS::ApiGateway::Authorizer" : "AWS::ApiGatewayV2::Authorizer") else {
       guard !id.isNull else { return operation.doubts.append(route.mistake("its AuthorizationType needs an AuthorizerId")) }
       // `dev` supplies the authorizers of the project's other stacks, from `StackInventory.authorizers`.
-      let given: String? = stack.expansion.inputs.isUploaded ? nil : id.knownText.flatMap { stack.expansion.inputs.values[$0 + ".Scheme"] }
+      let given: String? = stack.expansion.inputs.isUploaded ? nil : id.knownText.flatMap { stack.expansion[given: $0 + ".Scheme"] }
       guard let given, let shared = try? JSONValue.parse(given), shared["x-amazon-apigateway-authorizer"]?["type"]?.stringValue != nil
       else { return requireConfiguredAuthorizer(id, in: &operation) }
       let name: String = draft.document.addScheme(Node(shared, at: id.origin), preferring: id.text ?? route.id)

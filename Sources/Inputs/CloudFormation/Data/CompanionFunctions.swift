@@ -23,7 +23,7 @@ struct CompanionFunctions {
       if resource.isFunction {
         for key in [resource.functionName, resource.functionARN] { functions[key] = resource }
       } else if resource.type.hasSuffix("::LayerVersion") {
-        layers[stack.expansion.inputs.values[resource.id] ?? resource.layerARN] = resource
+        layers[stack.expansion[given: resource.id] ?? resource.layerARN] = resource
       } else if resource.type == "AWS::Lambda::Permission", let principal = resource["Principal"].knownText {
         guard principal.hasSuffix(".amazonaws.com"), principal.isWord(allowing: ".-"), !principal.hasPrefix("apigateway.") else { continue }
         permissions[resource["FunctionName"].text ?? "", default: []].append(resource)

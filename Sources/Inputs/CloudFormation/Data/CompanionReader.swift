@@ -39,7 +39,7 @@ struct CompanionReader {
     for resource in stack.allResources where resource.isFunction || resource.type == "AWS::IAM::Role" {
       if resource.isFunction { locals[resource.functionARN] = resource.id }
       let role: String = resource.id + (resource.isFunction ? "Role" : "")
-      if let arn = expansion.inputs.values[role + ".Arn"], expansion.inputs.roleARNs[role] == nil { locals[arn] = role }
+      if let arn = expansion[given: role + ".Arn"], expansion.inputs.roleARNs[role] == nil { locals[arn] = role }
     }
     var attributes: [String: [String]] = [:]
     for case (let id, let attribute?)? in expansion.missingNames.sorted().map({ reference($0, among: types) }) {
@@ -92,7 +92,7 @@ struct CompanionReader {
   private mutating func read(_ resource: Resource, _ iam: CompanionIAM?) {
     // The other service resolves the dynamic references that have no value here.
     var evaluated: Node = resource.template.evaluator.evaluate(resource.properties).mapStrings { [expansion] text, _ in
-      text.replacingSpans("{{resolve:", "}}") { expansion.inputs.values[$0] ?? $0.after("ssm:").flatMap(expansion.inputs.storedParameter) }
+      text.replacingSpans("{{resolve:", "}}") { expansion[given: $0] ?? $0.after("ssm:").flatMap(expansion.inputs.storedParameter) }
     }
     if types[resource.id] == CompanionStateMachine.type {
       result.type = CompanionStateMachine.type

@@ -141,7 +141,7 @@ struct DocumentCleaner {
     guard isAuthorizer || type == "aws" || type == "aws_proxy", var uri = node[address].string else { return }
     let expansion: Expansion = placeholders.expansion
     if uri.isWord(allowing: "_-.") {
-      let isGiven: Bool = expansion.inputs.values[uri] == nil && expansion.inputs.values.values.contains(uri)
+      let isGiven: Bool = expansion[given: uri] == nil && expansion.inputs.values.values.contains(uri)
       if !isGiven {
         uri = expansion.value(uri, at: node[address].origin, "\(Shown.text(uri)) stands in the place of a function's ARN").text ?? ""
       }

@@ -77,7 +77,7 @@ struct Placeholders {
   }
 
   private func given(_ name: String, at origin: Origin?) -> String? {
-    guard let value = expansion.inputs.values[name] ?? expansion.inputs.parameters[name] else { return nil }
+    guard let value = expansion[given: name] ?? expansion.inputs.parameters[name] else { return nil }
     return expansion.charge(value.utf8.count, at: origin) ? value : ""
   }
 

@@ -148,7 +148,7 @@ struct Evaluator {
     let location: [String] = [region, argument["RoleArn"].text].compactMap(\.self)
     let name: String = (["cf"] + location).joined(separator: ".") + ":\(stack).\(output)"
     let known: String? = location.isEmpty ? expansion.inputs.stackOutputs["\(stack).\(output)"] : nil
-    if let value = expansion.inputs.values[name] ?? known { return Node(value) }
+    if let value = expansion[given: name] ?? known { return Node(value) }
     let reason: String = location.isEmpty ? "was not found" : "is not looked up in another region or through a role"
     let message: String = "the output \(Shown.text(output)) of the stack \(Shown.text(stack)) \(reason)"
     // As with an import, the stack is refused only if it needs the value.
@@ -195,7 +195,7 @@ struct Evaluator {
     guard unresolved.isEmpty else { return .markers(unresolved, at: origin) }
     guard keys.count == 3, items.count <= 4 else { return expansion.invalid(at: origin, "Fn::FindInMap takes a mapping and two keys") }
     let name: String = keys.joined(separator: ".")
-    if let given = expansion.inputs.values[name] { return Node(given) }
+    if let given = expansion[given: name] { return Node(given) }
     var node: Node = names.mapping(keys[0]) ?? .null
     var doubts: [String] = []
     for key in keys.dropFirst() {
@@ -228,7 +228,7 @@ struct Evaluator {
       let unresolved: [String] = MissingValue.names(in: name)
       guard unresolved.isEmpty else { return Node.markers(unresolved, at: origin).text }
       let value: String? =
-        expansion.inputs.values["{{resolve:\(name)}}"] ?? expansion.inputs.values[name] ?? name.after("ssm:").flatMap(
+        expansion[given: "{{resolve:\(name)}}"] ?? expansion[given: name] ?? name.after("ssm:").flatMap(
           expansion.inputs.storedParameter)
         ?? secret(name) ?? expansion.value(name, at: origin, "the dynamic reference \(Shown.text(name)) is not looked up at AWS").text
       return expansion.charge(value?.utf8.count ?? 0, at: origin) ? value : ""
@@ -240,7 +240,7 @@ struct Evaluator {
 enum PseudoParameters {
   static func value(_ name: String, in expansion: Expansion) -> Node? {
     guard name.hasPrefix("AWS::") else { return nil }
-    if let given = expansion.inputs.values[name] { return Node(given) }
+    if let given = expansion[given: name] { return Node(given) }
     let stack: String = expansion.inputs.stackName
     switch name {
     case "AWS::Region": return Node(expansion.region)

@@ -33,6 +33,8 @@ final class Expansion {
   var reportedElsewhere: Set<String> = []
   var withholdsTriggers: Bool = false
   private(set) var missingNames: Set<String> = []
+  /// The names from `TemplateInputs.values` that were read.
+  private(set) var usedValues: Set<String> = []
   /// By the name of its marker: a call of an intrinsic function that is left to the companion stack.
   var deferredCalls: [String: JSONValue] = [:]
   private var reports: [Report] = []
@@ -52,10 +54,17 @@ final class Expansion {
     self.inputs = inputs
   }
 
-  var region: String { inputs.values["AWS::Region"] ?? inputs.region }
-  var account: String { inputs.values["AWS::AccountId"] ?? inputs.account }
+  /// A value from the user. Reading it marks it as used.
+  subscript(given name: String) -> String? {
+    guard let value = inputs.values[name] else { return nil }
+    usedValues.insert(name)
+    return value
+  }
+
+  var region: String { self[given: "AWS::Region"] ?? inputs.region }
+  var account: String { self[given: "AWS::AccountId"] ?? inputs.account }
   var partition: String {
-    inputs.values["AWS::Partition"] ?? (region.hasPrefix("cn-") ? "aws-cn" : region.hasPrefix("us-gov-") ? "aws-us-gov" : "aws")
+    self[given: "AWS::Partition"] ?? (region.hasPrefix("cn-") ? "aws-cn" : region.hasPrefix("us-gov-") ? "aws-us-gov" : "aws")
   }
 
   /// The URI with which API Gateway invokes a function, given by its ARN or its name.
@@ -145,7 +154,7 @@ final class Expansion {
 
   /// The user's value for `name`, or its marker.
   func value(_ name: String, topic: TemplateFinding.Topic? = nil, at origin: Origin?, _ reason: @autoclosure () -> String) -> Node {
-    if let given = inputs.values[name] { return Node(given, at: origin) }
+    if let given = self[given: name] { return Node(given, at: origin) }
     missingNames.insert(name)
     return .markers([missing(name, topic: topic, at: origin, reason())], at: origin)
   }
@@ -164,7 +173,7 @@ final class Expansion {
   /// Records a protection that this build cannot enforce, unless the user has chosen to do without it.
   /// - Returns: the doubts for whatever it protects.
   func unenforced(_ name: String, at origin: Origin?, _ reason: String) -> [String] {
-    guard inputs.values[name] != "ignore" else {
+    guard self[given: name] != "ignore" else {
       report(.warning, at: origin, "\(reason); it is ignored as `values` says", commandLine: "\(reason); the routes are served without it")
       return []
     }
@@ -175,7 +184,7 @@ final class Expansion {
 
   /// Reports a feature that this build cannot serve and that protects nothing, unless the user has chosen to do without it.
   func reportUnsupported(_ name: String, at origin: Origin?, _ reason: String) {
-    guard inputs.values[name] != "ignore" else { return warn(at: origin, reason) }
+    guard self[given: name] != "ignore" else { return warn(at: origin, reason) }
     let problem: String = "\(reason); to serve the rest of the stack"
     report(
       .unsupported, at: origin, "\(problem), add `values: { \(Shown.text(name)): ignore }`",
@@ -280,7 +289,7 @@ final class Expansion {
       return nil
     }
     files.append(path)
-    switch inputs.read(inputs.isUploaded ? path : inputs.values["sample:" + path] ?? path) {
+    switch inputs.read(inputs.isUploaded ? path : self[given: "sample:" + path] ?? path) {
     case .absent: return nil
     case .document(let document): trees[path] = tree(of: document, includedAt: ServerlessSummary.isService(source.root) ? origin : nil)
     case .invalid(let reason):
@@ -327,9 +336,9 @@ final class Expansion {
     absent.doubts = location.unresolved
     let version: String = inputs.isUploaded ? location["Version"].text.map { "?versionId=" + $0 } ?? "" : ""
     let address: String? = location["Bucket"].text.map { "s3://\($0)/\(location["Key"].text ?? "")\(version)" }
-    if let remote = location.text ?? address, inputs.values[remote] == nil, !inputs.isUploaded, Expansion.isInBucket(remote) {
+    if let remote = location.text ?? address, self[given: remote] == nil, !inputs.isUploaded, Expansion.isInBucket(remote) {
       remoteDocuments.insert(remote)
-      let copy: String? = inputs.values[StackInventory.anyAddress(like: remote)]
+      let copy: String? = self[given: StackInventory.anyAddress(like: remote)]
       if let copy, let tree = read(Expansion.path(copy, besides: source.file), at: location.origin) { return tree }
     }
     guard absent.doubts.isEmpty else { return absent }
@@ -337,7 +346,7 @@ final class Expansion {
       absent.doubts = [mistake(at: location.origin, "the location of \(what) must be a path, or a Bucket and a Key")]
       return absent
     }
-    let given: String? = inputs.values[name].map { Expansion.path($0, besides: source.file) }
+    let given: String? = self[given: name].map { Expansion.path($0, besides: source.file) }
     let path: String? = given ?? (inputs.isUploaded ? name : name.includes("://") ? nil : Expansion.path(name, besides: file))
     if let path, let tree = read(path, at: location.origin) { return tree }
     let reason: String =

@@ -126,9 +126,9 @@ final class Resource {
   /// The name of a function: `FunctionName`, or else the logical id.
   var functionName: String {
     let plain: String = id.replacingAll(".", with: "-")
-    let suffix: String = expansion.inputs.values[id + ".NameSuffix"] ?? physicalID
+    let suffix: String = expansion[given: id + ".NameSuffix"] ?? physicalID
     // `dev` sets a suffix if another template has a function with this logical id.
-    let local: String = expansion.inputs.values[id + ".NameSuffix"].map { "\(plain.prefix(40))-\($0)" } ?? plain
+    let local: String = expansion[given: id + ".NameSuffix"].map { "\(plain.prefix(40))-\($0)" } ?? plain
     // The placeholder of a deployment tool is a valid name, and so is an ARN.
     return self["FunctionName"].knownText.flatMap {
       $0.includes("${") || $0.isWord(allowing: $0.hasPrefix("arn:") ? "_-:" : "_-") ? $0 : nil

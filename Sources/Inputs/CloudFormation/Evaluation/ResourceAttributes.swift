@@ -24,7 +24,7 @@ struct ResourceAttributes {
   func value(_ attribute: String?) -> Node {
     if let link = link(attribute) { return Node(link) }
     let name: String = resource.id + (attribute.map { "." + $0 } ?? "")
-    if let given = expansion.inputs.values[name] { return Node(given) }
+    if let given = expansion[given: name] { return Node(given) }
     guard !resource.existence.isFalse else {
       return expansion.value(
         name, at: origin, "\(Shown.text(resource.id)) is needed, but its condition is false; refer to it inside Fn::If")
@@ -43,7 +43,7 @@ struct ResourceAttributes {
     switch (resource.type, attribute) {
     case ("AWS::ApiGateway::RestApi", "RootResourceId"), ("AWS::Serverless::Api", "RootResourceId"): return resource.rootResourceID
     case ("AWS::ApiGateway::ApiKey", _) where resource.isBound, ("AWS::ApiGateway::UsagePlan", _) where resource.isBound:
-      return expansion.inputs.values[resource.id]
+      return expansion[given: resource.id]
     case ("AWS::Serverless::Api", nil), ("AWS::Serverless::Api", "RestApiId"): return resource.physicalID
     case ("AWS::Serverless::HttpApi", nil), ("AWS::Serverless::HttpApi", "ApiId"): return resource.physicalID
     case ("AWS::Serverless::WebSocketApi", nil), ("AWS::Serverless::WebSocketApi", "ApiId"): return resource.physicalID
@@ -52,7 +52,7 @@ struct ResourceAttributes {
     case ("AWS::ApiGateway::DomainName", nil), ("AWS::ApiGatewayV2::DomainName", nil): return resource["DomainName"].text
     // In a file, it names an entry of `client_certificates`.
     case ("AWS::ApiGateway::ClientCertificate", _):
-      return expansion.inputs.values[resource.id] ?? (expansion.inputs.isUploaded ? resource.physicalID : resource.id)
+      return expansion[given: resource.id] ?? (expansion.inputs.isUploaded ? resource.physicalID : resource.id)
     // The gateway takes the id of a VPC link as the name of an upstream.
     case ("AWS::ApiGateway::VpcLink", _), ("AWS::ApiGatewayV2::VpcLink", _): return nil
     default: return resource.type.hasPrefix("AWS::ApiGateway") && attribute?.hasSuffix("Id") != false ? resource.physicalID : nil
@@ -87,7 +87,7 @@ struct ResourceAttributes {
     case ("AWS::Serverless::Api", "DomainName"), ("AWS::Serverless::HttpApi", "DomainName"): return resource["Domain"]["DomainName"]
     case ("AWS::ApiGateway::VpcLink", _), ("AWS::ApiGatewayV2::VpcLink", _):
       let reason: String = "the VPC link \(Shown.text(resource.id)) needs the name of an entry under `upstreams`"
-      let given: Node? = expansion.inputs.values[resource.id].map { Node($0) }
+      let given: Node? = expansion[given: resource.id].map { Node($0) }
       return given ?? .markers([expansion.missing(resource.id, example: .yaml("UPSTREAM"), at: origin, reason)], at: origin)
     default: return nil
     }

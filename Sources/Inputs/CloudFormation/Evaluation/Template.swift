@@ -116,7 +116,7 @@ final class Template: Namespace {
   func condition(_ name: String, at origin: Origin?) -> Truth {
     if let truth = truths[name] { return truth }
     guard let written = conditions[name] else {
-      if let holds = expansion.inputs.values[prefix + name].flatMap({ Node($0).flag }) { return .known(holds) }
+      if let holds = expansion[given: prefix + name].flatMap({ Node($0).flag }) { return .known(holds) }
       let reason: String = "the condition \(Shown.text(name)) is not defined under Conditions; add it there"
       return .unknown([expansion.missing(prefix + name, example: .yaml("true"), at: origin, reason)])
     }
@@ -130,7 +130,7 @@ final class Template: Namespace {
     if attribute == nil, let declaration = parameters[name] { return parameter(name, declaration) }
     if let resource = resources[name] { return ResourceAttributes(resource: resource, origin: origin).value(attribute) }
     let full: String = prefix + name + (attribute.map { "." + $0 } ?? "")
-    if let given = expansion.inputs.values[full] { return Node(given) }
+    if let given = expansion[given: full] { return Node(given) }
     if let value = SAMGeneratedNames(template: self).reference(name, attribute: attribute, at: origin) { return value }
     guard doubts.isEmpty else { return .markers(doubts, at: origin) }
     // Some teams keep a template in several files and join them before they deploy, so the user may supply the name.
@@ -147,13 +147,13 @@ final class Template: Namespace {
   }
 
   func importedValue(_ name: String, at origin: Origin?) -> Node {
-    if expansion.inputs.values[name] == nil, let value = stack.export(name) { return value }
-    if expansion.inputs.values[name] == nil, let value = expansion.inputs.exports[name] {
+    if expansion[given: name] == nil, let value = stack.export(name) { return value }
+    if expansion[given: name] == nil, let value = expansion.inputs.exports[name] {
       expansion.imports.insert(name)
       return Node(value)
     }
     // Unlike an undefined name, an import that nothing needs is no mistake: a network's stack, for example, exists only at AWS.
-    if expansion.inputs.isUploaded, stack.isLoaded, expansion.inputs.values[name] == nil, absentImports.insert(name).inserted {
+    if expansion.inputs.isUploaded, stack.isLoaded, expansion[given: name] == nil, absentImports.insert(name).inserted {
       expansion.warn(at: origin, "\(Shown.text(name)) is imported, but no stack exports it")
     }
     expansion.importNames.insert(name)
@@ -180,7 +180,7 @@ final class Template: Namespace {
     let type: String = declaration["Type"].text ?? "String"
     let isStored: Bool = type.hasPrefix("AWS::SSM::Parameter::Value")
     let id: String = prefix + name
-    var value: Node = (expansion.inputs.parameters[id] ?? expansion.inputs.values[id]).map { Node($0) } ?? .null
+    var value: Node = (expansion.inputs.parameters[id] ?? expansion[given: id]).map { Node($0) } ?? .null
     // What a template gives for a parameter of an SSM type is the name of the value, not the value.
     if !isStored { value = value.or(passed(name)).or(declaration["Default"]) }
     if isStored, expansion.inputs.isUploaded { value = stored(name, declaration, given: value) }

@@ -162,7 +162,7 @@ struct FunctionReader {
   }
 
   private func foundSource(of owner: Resource) -> String? {
-    expansion.inputs.isUploaded ? nil : expansion.inputs.values[owner.id + ".Source"]
+    expansion.inputs.isUploaded ? nil : expansion[given: owner.id + ".Source"]
   }
 
   /// CloudFormation stores inline code as the module `index`, so another handler belongs to code that is uploaded later.
@@ -239,13 +239,13 @@ struct FunctionReader {
   private mutating func readLayers(_ layers: [String: Resource]) {
     unresolved += resource["Layers"].allDoubts
     for item in resource["Layers"].items {
-      let replacement: String = expansion.inputs.isUploaded ? "" : expansion.inputs.values[item.text ?? ""] ?? ""
+      let replacement: String = expansion.inputs.isUploaded ? "" : expansion[given: item.text ?? ""] ?? ""
       let arn: String = replacement.hasPrefix("arn:") ? replacement : item.text ?? ""
       if layers[arn] == nil, FunctionDefinition.isWebAdapter(layer: arn) {
         definition.isWebServer = true
         if !expansion.inputs.isUploaded { continue }
       }
-      if layers[arn] == nil, expansion.inputs.values[arn] == nil, arn.hasPrefix("arn:") || !item.unresolved.isEmpty {
+      if layers[arn] == nil, expansion[given: arn] == nil, arn.hasPrefix("arn:") || !item.unresolved.isEmpty {
         recipe.remoteLayers.append(arn)
         if built?.replacedLayers.contains(BuildRecipe.layerName(arn)) == true { continue }
       }
@@ -255,11 +255,11 @@ struct FunctionReader {
         unresolved += item.unresolved
       } else if expansion.inputs.isUploaded {
         definition.layers.append(.path(arn))
-      } else if let given = expansion.inputs.values[arn] ?? (arn.hasPrefix("arn:") || arn.isEmpty ? nil : arn) {
+      } else if let given = expansion[given: arn] ?? (arn.hasPrefix("arn:") || arn.isEmpty ? nil : arn) {
         let path: String = buildOutput(forLayer: arn, at: Expansion.path(given, besides: expansion.source.file))
         definition.layers.append(.path(path))
         // A build that succeeds may replace another template's unbuilt layer, so the failure is the first obstacle.
-        let awaitsBuild: Bool = built?.failure != nil && expansion.inputs.values[arn + ".LogicalId"] != nil
+        let awaitsBuild: Bool = built?.failure != nil && expansion[given: arn + ".LogicalId"] != nil
         if !expansion.exists(path), !awaitsBuild {
           unresolved.append(expansion.missing(arn, example: .path, at: item.origin, "the layer \(Shown.text(path)) does not exist"))
         }
@@ -280,19 +280,19 @@ struct FunctionReader {
 
   /// Under `tidegate dev`, a layer of another template or from `--value` is built like one of this template.
   private mutating func buildOutput(forLayer arn: String, at path: String) -> String {
-    guard let id = expansion.inputs.values[arn + ".LogicalId"] else {
+    guard let id = expansion[given: arn + ".LogicalId"] else {
       let source: BuildRecipe.Source = BuildRecipe.Source(id: path, path: path, metadata: ["IsGiven": true])
       if expansion.inputs.takesInventory, expansion.exists(path) { recipe.layers.append(source) }
       return path
     }
-    let metadata: JSONValue = (try? JSONValue.parse(expansion.inputs.values[arn + ".Metadata"] ?? "")) ?? .null
+    let metadata: JSONValue = (try? JSONValue.parse(expansion[given: arn + ".Metadata"] ?? "")) ?? .null
     recipe.layers.append(BuildRecipe.Source(id: id, path: path, metadata: metadata))
     return built?.layers[id] ?? path
   }
 
   private mutating func readEnvironment() {
     var environment: Node = resource["Environment"]
-    if let given = expansion.inputs.values[resource.id + ".Environment"] {
+    if let given = expansion[given: resource.id + ".Environment"] {
       let members: [JSONMember]? = (try? JSONValue.parse(given))?.objectValue
       if members == nil { unresolved.append(resource.mistake("the value that is given for its Environment must be a JSON object")) }
       unresolved += environment.ownDoubts + environment["Variables"].ownDoubts

@@ -40,7 +40,7 @@ struct FunctionURLs {
     let statements: [String: [JSONValue]] = FunctionURLs.statements(in: stack, roles: roles)
     var owners: [String: String] = [:]
     for resource in resources {
-      guard stack.expansion.inputs.values[resource.id] != "ignore" else {
+      guard stack.expansion[given: resource.id] != "ignore" else {
         resource.warn("the function URL is not served, as `values` says")
         continue
       }

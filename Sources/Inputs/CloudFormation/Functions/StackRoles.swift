@@ -47,7 +47,7 @@ struct StackRoles {
         guard let part = relevantPart(of: resolved(policy["PolicyDocument"]), for: policy) else { continue }
         let reason: String = "the policy has no effect on \(Shown.text(role)), a role outside this stack; move it to the role's stack"
         let denies: Bool = part["Statement"].items.contains { $0["Effect"].text != "Allow" }
-        guard denies, expansion.inputs.values[policy.id] == nil else {
+        guard denies, expansion[given: policy.id] == nil else {
           policy.warn(reason)
           continue
         }
@@ -157,11 +157,11 @@ struct StackRoles {
   /// With the ARNs of this stack's roles filled in.
   func resolved(_ policy: Node) -> Node { policy.mapStrings { text, _ in text.replacingSpans("<missing:", ">") { arns[$0] } } }
 
-  private func references(to id: String) -> [String] { [id, id + ".Arn"].map { expansion.inputs.values[$0] ?? MissingValue.marker($0) } }
+  private func references(to id: String) -> [String] { [id, id + ".Arn"].map { expansion[given: $0] ?? MissingValue.marker($0) } }
 
   /// The roles of an uploaded template are created on the gateway, and perhaps in its companion too.
   private func arnAtAWS(_ id: String) -> String? {
-    expansion.inputs.isUploaded && companionName(id) == nil ? nil : expansion.inputs.values[id + ".Arn"] ?? expansion.inputs.roleARNs[id]
+    expansion.inputs.isUploaded && companionName(id) == nil ? nil : expansion[given: id + ".Arn"] ?? expansion.inputs.roleARNs[id]
   }
 
   private func name(of role: Resource) -> String { companionName(role.id) ?? role["RoleName"].knownText ?? generatedName(role.id) }
@@ -169,10 +169,10 @@ struct StackRoles {
   /// A policy may repeat the `RoleName` that a companion has replaced.
   private func names(of role: Resource) -> [String] { [name(of: role), role["RoleName"].knownText].compactMap { $0 } }
 
-  private func companionName(_ id: String) -> String? { expansion.inputs.companionRoles == nil ? nil : expansion.inputs.values[id] }
+  private func companionName(_ id: String) -> String? { expansion.inputs.companionRoles == nil ? nil : expansion[given: id] }
 
   private func generatedName(_ id: String) -> String {
-    companionName(id) ?? "\(expansion.inputs.stackName)-\(id)\(expansion.inputs.values[id + ".NameSuffix"] ?? "")"
+    companionName(id) ?? "\(expansion.inputs.stackName)-\(id)\(expansion[given: id + ".NameSuffix"] ?? "")"
   }
 
   private func arn(ofRole name: String) -> String { "arn:aws:iam::\(expansion.account):role/\(name)" }

@@ -24,7 +24,7 @@ public enum SAMImplicitStage {
     // These name one stage, so a second one would bypass them.
     let hasPolicy: Bool = !draft.document.root["x-amazon-apigateway-policy"].isNull
     let hasFirewall: Bool = draft.kind == .rest && stack.allResources.contains { $0.type.hasSuffix("::WebACLAssociation") }
-    guard declared.name != name, stack.expansion.inputs.values[api.id + setting] == "true", !hasPolicy, !hasFirewall else {
+    guard declared.name != name, stack.expansion[given: api.id + setting] == "true", !hasPolicy, !hasFirewall else {
       return api.warn(difference + "; for the same result, remove this resource and the events' references to it")
     }
     draft.stages.append(APIDraft.Stage(name: name, properties: declared.properties))

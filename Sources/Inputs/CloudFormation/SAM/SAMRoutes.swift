@@ -68,7 +68,7 @@ struct SAMRoutes {
 
   private func invokeFunction(_ event: SAMEvent, in operation: inout Node) {
     let attribute: String = event.target["AutoPublishAlias"].isNull ? "Arn" : "Alias"
-    let given: String? = api.expansion.inputs.values[event.target.id + ".Arn"]
+    let given: String? = api.expansion[given: event.target.id + ".Arn"]
     let function: String = given ?? ResourceAttributes(resource: event.target, origin: event.origin).value(attribute).text ?? ""
     let streams: Bool = event.properties["ResponseTransferMode"].text?.hasSuffix("STREAM") == true
     operation[APIDocument.integration] = [
@@ -85,7 +85,7 @@ struct SAMRoutes {
     operation[APIDocument.integration] = [
       "type": "aws", "httpMethod": "POST",
       "uri": Node("arn:\(expansion.partition):apigateway:\(expansion.region):states:action/StartExecution"),
-      "credentials": expansion.inputs.values["\(event.target.id)\(event.name)Role.Arn"].map { Node($0) } ?? .null,
+      "credentials": expansion[given: "\(event.target.id)\(event.name)Role.Arn"].map { Node($0) } ?? .null,
       "requestTemplates": ["application/json": Node(template)],
       "responses": ["200": ["statusCode": "200"], "400": ["statusCode": "400"]],
     ]

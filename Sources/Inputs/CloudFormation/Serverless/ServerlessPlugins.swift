@@ -33,7 +33,7 @@ struct ServerlessPlugins {
       if name == "webpack" || name == "bundle" {
         expansion.warn(at: entry.origin, "\(full): the functions are bundled with esbuild, and webpack's configuration is not run")
       }
-      if name == "step-functions", expansion.inputs.values[full] != "ignore" {
+      if name == "step-functions", expansion[given: full] != "ignore" {
         addsStateMachines = true
         continue
       }

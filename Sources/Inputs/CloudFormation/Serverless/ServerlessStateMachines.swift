@@ -145,7 +145,7 @@ struct ServerlessStateMachines {
       guard service.functions[key] != nil else {
         // The logical ids that the framework generates start with a capital letter.
         let isDeclared: Bool = service.root["resources"].items.contains { !$0["Resources"][key].or($0["Parameters"][key]).isNull }
-        if key.first?.isLowercase == true, !isDeclared, service.expansion.inputs.values[parts.joined(separator: ".")] == nil {
+        if key.first?.isLowercase == true, !isDeclared, service.expansion[given: parts.joined(separator: ".")] == nil {
           return service.arn(ofFunction: key, at: value)
         }
         return withLogicalIDs(value)

@@ -41,7 +41,7 @@ final class ServerlessVariables {
 
   func environment(_ name: String) -> String? {
     environmentNames.insert(name)
-    return expansion.inputs.values["env:" + name] ?? expansion.inputs.environment[name] ?? dotEnv[name]
+    return expansion[given: "env:" + name] ?? expansion.inputs.environment[name] ?? dotEnv[name]
   }
 
   /// Earlier files win. Version 4 of the framework reads them without `useDotenv`.
@@ -122,7 +122,7 @@ final class ServerlessVariables {
         guard let text = expression.knownText else { return expression }
         let source: VariableSyntax.Source = VariableSyntax.Source(text)
         let name: String = source.name.hasPrefix("ssm") ? "ssm:" + source.address.parts(separatedBy: "~")[0] : text
-        found = expansion.inputs.values[name].map { given($0, for: text) } ?? look(up: source, at: origin)
+        found = expansion[given: name].map { given($0, for: text) } ?? look(up: source, at: origin)
         if found == nil { absent.append((name, source)) }
         if found == nil, source.name == "file", isProgram(source.argument) { expansion.programVariables.insert(name) }
       }

@@ -19,7 +19,7 @@ final class FirewallReader {
     for kind in WAFResource.Kind.allCases {
       for resource in all where StackFirewall.kind(ofType: resource.type) == kind {
         let own: String? = kind == .logging ? resource["ResourceArn"].text : StackFirewall.arn(of: resource)?.text
-        guard let arn = expansion.inputs.values[resource.id + ".Arn"] ?? own else { continue }
+        guard let arn = expansion[given: resource.id + ".Arn"] ?? own else { continue }
         if let other = declared.updateValue(resource, forKey: WebACLBundle.key(kind, arn)) {
           resource.flaws.append(resource.mistake("\(Shown.text(other.id)) has the same \(kind == .logging ? "ResourceArn" : "Name")"))
         }
@@ -37,7 +37,7 @@ final class FirewallReader {
     guard drafts.isEmpty, !expansion.inputs.isUploaded else { return associate(association, with: drafts) }
     // The target is a stage of another stack, or a resource that is not served here, such as a load balancer.
     let target: Node = association["ResourceArn"]
-    guard target.text?.contains(":apigateway:") == true, expansion.inputs.values[association.id] != "ignore" else { return [] }
+    guard target.text?.contains(":apigateway:") == true, expansion[given: association.id] != "ignore" else { return [] }
     association.isUsed = true
     guard target.unresolved.isEmpty else { return target.unresolved }
     let doubts: [String] = associate(association, with: [])
@@ -49,7 +49,7 @@ final class FirewallReader {
     let isUploaded: Bool = expansion.inputs.isUploaded
     let target: (api: String, stage: String)? = association["ResourceArn"].knownText.flatMap(WAFARN.stage)
     let isEnforced: Bool =
-      association.type == StackFirewall.associationType && expansion.inputs.values[association.id] != "ignore" && !association.isBound
+      association.type == StackFirewall.associationType && expansion[given: association.id] != "ignore" && !association.isBound
     if drafts.isEmpty, isUploaded, !isEnforced { return [] }
     association.isUsed = true
     guard isEnforced else { return unenforced(association, "which is not enforced here") }
@@ -98,7 +98,7 @@ final class FirewallReader {
       var bundle: WebACLBundle = try WebACLBundle(acl, lookup: lookup)
       let review: WebACLReview = expansion.inputs.reviewWebACL(bundle)
       if let error = review.error { throw error }
-      let missing: [String] = review.missingWaivers.filter { expansion.inputs.values[$0] != "ignore" }
+      let missing: [String] = review.missingWaivers.filter { expansion[given: $0] != "ignore" }
       guard missing.isEmpty else { return (nil, doubts + [refusal(of: owner, needing: missing)]) }
       for warning in review.warnings { owner.warn(warning) }
       bundle.waived = review.waivers

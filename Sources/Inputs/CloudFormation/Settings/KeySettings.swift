@@ -113,7 +113,7 @@ struct KeySettings {
     plans.set(reference, plan)
     planOwners[plan.name] = owner.id
     let extra: String = plan.name + ".Key"
-    guard let value = expansion.inputs.values[extra] else { return }
+    guard let value = expansion[given: extra] else { return }
     keys.set(extra, Key(id: extra, value: Node(value), enabled: Node(flag: true), owner: owner))
     join(extra, reference, owner: owner)
   }
@@ -174,7 +174,7 @@ struct KeySettings {
       let joined: [String] = (memberships[reference] ?? []).distinct
       let own: [PlanProperties] = joined.compactMap { plans[$0] }
       let valueName: String = key.id + ".Value"
-      let given: Node = expansion.inputs.values[valueName].map { Node($0) } ?? key.value
+      let given: Node = expansion[given: valueName].map { Node($0) } ?? key.value
       // The stack's APIs can be served without a key that opens none of them.
       let isNeeded: Bool = expansion.inputs.isUploaded || own.flatMap(\.stages).contains { catalog.drafts[$0.api] != nil }
       guard isNeeded || given.knownText.map(KeySettings.isKeyValue) == true else {

@@ -12,7 +12,7 @@ struct LogSettings {
     let expansion: Expansion = stack.expansion
     guard !expansion.inputs.isUploaded else { return }
     for group in stack.allResources where ["AWS::Logs::LogGroup", "Custom::LogRetention"].contains(group.type) {
-      let isBound: Bool = [group.id, group.id + ".Arn"].contains { expansion.inputs.values[$0] != nil }
+      let isBound: Bool = [group.id, group.id + ".Arn"].contains { expansion[given: $0] != nil }
       guard !isBound, !group.existence.isFalse, group.doubts.isEmpty else { continue }
       let name: String? = group["LogGroupName"].isNull ? "\(expansion.inputs.stackName)-\(group.id)" : group["LogGroupName"].knownText
       guard let name, LogGroupDefinition.isName(name) else { continue }

@@ -56,7 +56,7 @@ struct TriggerTargets {
   func starts(_ id: String, at origin: Origin?) -> Bool {
     let inputs: TemplateInputs = expansion.inputs
     if inputs.boundIDs.contains(id) { return false }
-    let isIgnored: Bool = inputs.values[id] == "ignore"
+    let isIgnored: Bool = expansion[given: id] == "ignore"
     if !isIgnored, inputs.startsTriggers || inputs.isUploaded { return true }
     if !isIgnored { expansion.withholdsTriggers = true }
     let reason: String = isIgnored ? ", as `values` says" : "; to start it, add `triggers: true` to the stack's entry"

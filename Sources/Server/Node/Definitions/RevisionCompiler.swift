@@ -114,6 +114,7 @@ struct RevisionCompiler {
         guard let canary = stage.canary else { continue }
         addTools(to: canary, (sources[own?.canary?.document ?? ""] ?? main).definition, layers, from, isStrict: false)
       }
+      warnings += Set(deployed.plans.flatMap(\.restrictions.policyWarnings)).sorted().map { "\(from.file(0)): \($0)" }
       return deployed
     } catch {
       note(error.faults, from, documents: api.documentPaths.compactMap { path in sources[path].map { (path, $0.document) } })

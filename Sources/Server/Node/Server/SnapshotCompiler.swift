@@ -198,6 +198,7 @@ public final class SnapshotCompiler {
     let configuration = node.configuration
     var deployments = try Deployments(node, groups, after: served?.deployments, functions: functions, attempts: &attempts)
     let plain: PlainAPIs = try PlainAPIs(node, after: served?.plain, functions: functions)
+    for api in plain.apis { deployments.findings += api.stage.restrictions.policyWarnings.map { .text("the API \(api.name): \($0)") } }
     // Documents may name the same server, and what is measured may go to one place.
     let exports: [Backend.Server?] = [configuration.metrics.cloudWatch?.endpoint.server, configuration.openTelemetry?.endpoint.server]
     let adaptive: Set<Backend.Server> = configuration.executeAPI.isAdaptive ? Set(deployments.servers) : []

@@ -58,7 +58,8 @@ public struct FiledStacks: Sendable {
         }
         try check(stack, isTolerant: isTolerant && !stack.definition.firewall.failsOtherStack)
         try associations.check(stack: index)
-        if !isTolerant { warnings += stack.addressWarnings.map { .text("\(place): \($0)") } }
+        let unused: [String] = StackDefinition.warnings(about: settings.values, in: [stack.definition])
+        if !isTolerant { warnings += (stack.addressWarnings + unused).map { .text("\(place): \($0)") } }
         let hosts: [DomainDefinition] = try domains.domains(of: stack.definition, file: settings.template)
         let isOnly: Bool =
           configuration.apis.allSatisfy(\.isFunctionURL) && stackCount == 1
