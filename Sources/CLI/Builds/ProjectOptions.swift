@@ -92,12 +92,10 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
   }
 
   /// For the `--value` options that no stack reads. What a project's own programs read is not known.
-  /// - Parameter frameworks: the projects that generate templates.
-  public func warningsAboutValues(in stacks: [StackDefinition], frameworks: [FrameworkProject] = []) -> [String] {
+  /// - Parameter isReadElsewhere: whether a framework or a Compose file may read a name.
+  public func warningsAboutValues(in stacks: [StackDefinition], isReadElsewhere: (String) -> Bool = { _ in false }) -> [String] {
     let runsPrograms: Bool = !evaluations.isEmpty || stacks.contains { !$0.inventory.programVariables.isEmpty }
-    let checked: [String: String] = values.filter { name, _ in
-      !(runsPrograms && name.hasPrefix("env:")) && !frameworks.contains { $0.reads(name) }
-    }
+    let checked: [String: String] = values.filter { name, _ in !(runsPrograms && name.hasPrefix("env:")) && !isReadElsewhere(name) }
     return StackDefinition.warnings(about: checked, in: stacks).map { "warning: " + $0 }
   }
 

@@ -76,7 +76,7 @@ extension StackDefinition {
   /// A warning for each of the user's `values` that none of these stacks uses.
   public static func warnings(about values: [String: String], in stacks: [StackDefinition]) -> [String] {
     values.keys.filter { name in stacks.allSatisfy { $0.unusedValues.contains(name) } }.sorted().map {
-      "the value \(Shown.text($0)) has no effect, because nothing reads it; correct its name, or remove it"
+      "the value \(Shown.text($0)) has no effect here, because nothing that is served reads it; check its name"
     }
   }
 

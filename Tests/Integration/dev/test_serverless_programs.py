@@ -311,11 +311,12 @@ class Services(BuildCase):
             dev.wait_for("--parameter remote=")
 
     def test_the_version_decides_whether_compose_overrides_a_parameter(self) -> None:
-        compose = {"services": {"shop": {"path": "shop", "params": {"a": "compose", "b": "compose"}}}}
+        compose = {"services": {"shop": {"path": "shop", "params": {"a": "${env:WORD}", "b": "compose"}}}}
         shop = service("${param:a} ${param:b}") | {"params": {"dev": {"a": "own"}, "prod": {"b": "own"}}}
-        dev = self.serve({"serverless-compose.yml": compose, "shop/serverless.yml": shop, "shop/app.js": CODE})
+        dev = self.serve({"serverless-compose.yml": compose, "shop/serverless.yml": shop, "shop/app.js": CODE},
+                         "--value", "env:WORD=compose")
         self.assert_body(dev, "own compose")
-        self.assertNotIn("cannot resolve", dev.process.output)
+        self.assertNotRegex(dev.process.output, "cannot resolve|has no effect")
         write(self.folder, {"shop/serverless.yml": shop | {"frameworkVersion": "^3.15"}})
         self.assert_body(dev, "compose compose")
         write(self.folder, {"package.json": {"devDependencies": {"serverless": "^3.38.0"}}})

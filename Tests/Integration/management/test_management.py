@@ -10,7 +10,7 @@ from support import deployers
 from support.certificates import Authority
 from support.deployers import ClientError, admin, call, client, mock_api, replace, respond_with, settings, text
 from support.deployments import document
-from support.harness import Gateway, binary, loopback
+from support.harness import Gateway, binary, loopback, wait_until
 from support.upstream import Upstream
 
 STORE = "s3://trust/partners.pem"
@@ -211,12 +211,14 @@ class Rest(Managed):
         self.assertNotIn(b"absent", response.body)
         self.aws.update_method(**place, patchOperations=[replace("/authorizationType", "NONE")])
         policy = {"Version": "2012-10-17", "Statement": [
-            {"Effect": "Deny", "Principal": "*", "Action": "execute-api:Invoke", "Resource": "execute-api:/*"}]}
+            {"Effect": "Deny", "Principal": "*", "Action": "execute-api:Invoke", "Resource": resource}
+            for resource in ("execute-api:/*", "arn:aws:execute-api:*:444455556666:*")]}
         self.assertIn("Invalid policy", self.refusal(self.aws.update_rest_api, restApiId=api,
                                                      patchOperations=[replace("/policy", '{"Statement": [{"Effect": "Maybe"}]}')])[1])
         self.aws.update_rest_api(restApiId=api, patchOperations=[replace("/policy", json.dumps(policy))])
         self.aws.create_deployment(restApiId=api, stageName="prod")
         self.assertEqual(text(self.gateway, api), 403)
+        wait_until(lambda: "statement 2 of the resource policy names" in self.gateway.process.output, "the node warns")
 
     def test_models_and_validators_check_bodies(self):
         api, place = self.deployed()

@@ -76,6 +76,7 @@ import Testing
     ("arn:aws:execute-api:${aws:RequestedRegion}:*:api/*", false), ("arn:aws:lambda:*:222222222222:*", false),
     ("arn:aws:execute-api:*:222222222222:*', 'execute-api:/*", false), ("arn:aws:execute-api:*:222222222222:*", true),
     ("arn:aws:execute-api:eu-*:*", true), ("arn:aws:execute-api:*:*:api2/*", true), ("arn:aws-cn:execute-api:*:*:*", true),
+    ("arn:aws:apigateway:*::/restapis/api/*", true),
   ])
   func aStatementAboutAnotherAPICausesAWarning(_ resources: String, _ expected: Bool) throws {
     let denial: PolicyDocument = try policy("{'Effect': 'Deny', 'Principal': '*', 'Action': '*', 'Resource': ['\(resources)']}", .resource)

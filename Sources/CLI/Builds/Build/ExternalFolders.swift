@@ -29,7 +29,9 @@ struct ExternalFolders {
       warn(of: entry, "is left out: it starts in a folder that contains the service; list the folders and files that the code imports")
       return false
     }
-    if !paths.allSatisfy(BuildFiles.exists) { warn(of: entry, "does not exist; correct the path, which starts in the service's folder") }
+    if !paths.isEmpty, !paths.contains(where: BuildFiles.exists) {
+      warn(of: entry, "does not exist; correct the path, which starts in the service's folder")
+    }
     return true
   }
 

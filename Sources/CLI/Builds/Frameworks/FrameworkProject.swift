@@ -72,8 +72,12 @@ public struct FrameworkProject: Codable, Sendable {
     settings = values.filter { ["context:", "terraform:", marker.kind.rawValue + ":"].contains(where: $0.key.hasPrefix) }
   }
 
-  func reads(_ valueName: String) -> Bool {
-    valueName.hasPrefix(kind.rawValue + ":") || kind == .cdk && valueName.hasPrefix("context:")
+  public func reads(_ valueName: String) -> Bool {
+    switch kind {
+    case .cdk: valueName == "cdk:stack" || valueName.hasPrefix("context:")
+    case .chalice, .zappa: valueName == kind.rawValue + ":stage"
+    case .terraform: valueName.hasPrefix("terraform:")
+    }
   }
 
   /// Projects whose names differ can be served together. Nil if this one must be served alone.

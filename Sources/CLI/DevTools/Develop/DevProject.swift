@@ -89,7 +89,10 @@ struct DevProject {
         notices.append("warning: each of the \(apis.count) APIs needs a port, and 65535 is the last; pass a lower one with --listen")
       }
       notices += addressWarnings(reader, options)
-      if isTemplate { notices += options.project.warningsAboutValues(in: reader.stacks.map(\.definition), frameworks: options.frameworks) }
+      notices += options.project.warningsAboutValues(in: reader.stacks.map(\.definition)) { name in
+        let isComposeVariable: Bool = !options.services.isEmpty && name.contains(":")
+        return !isTemplate || isComposeVariable || options.frameworks.contains { $0.reads(name) }
+      }
       reader.aws?.server.set("variable_digests", variableDigests(reader))
       configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
         .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map { withLocalURLs($0.entry, options) }))

@@ -95,6 +95,7 @@ struct RefusalAdvice: Sendable {
       (#"(`--\w+) '([\w:./-]+)'="#, "$1 $2="), ("add `--", "pass `--"), ("=VALUE`", "=...`"), ("=PATH`", "=FOLDER`"),
       ("is not an IP address or a CIDR range$", "$0; replace it with one, such as 127.0.0.1/32 for this machine"),
       ("Not a zip archive$", "$0; build it again, run `git lfs pull` if Git LFS stores it, or name its source folder with --code"),
+      ("remove it from `parameters`", "correct or remove that --parameter"),
       ("set the parameter `stage` to", "pass `--parameter stage=...` with"),
       (
         #"an authorizer from outside this stack, [^;]{1,80}; pass `--value ([^=`]+)=\.\.\.`"#,

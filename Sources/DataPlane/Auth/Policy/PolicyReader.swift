@@ -75,10 +75,11 @@ struct PolicyReader {
       foreignResource: kind == .resource && texts.allSatisfy(isOfAnotherAPI) ? texts.first : nil)
   }
 
-  /// Whether a resource names another API, account or region, and so matches no route.
+  /// Whether a resource names another service, API, account or region, and so matches no route.
   private func isOfAnotherAPI(_ pattern: String) -> Bool {
     let fields: [Substring] = pattern.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-    guard let apiARN, fields.count > 3, fields[2] == "execute-api" else { return false }
+    // A function URL has Lambda's ARN.
+    guard let apiARN, fields.count > 3, fields[2] != "lambda" else { return false }
     var own: [Substring] = (apiARN + "/").split(separator: ":", maxSplits: fields.count - 1, omittingEmptySubsequences: false)
     let start: Substring = own.removeLast()
     // The last field also covers the stage, the method and the path, so only its text before any wildcard or variable is compared.

@@ -42,7 +42,8 @@ struct ServerlessPlugins {
       hasUnknown = true
       let effect: String =
         name == "package-external"
-        ? "but `tidegate dev` adds its `external` folders to Python functions" : "so what it adds or protects is absent"
+        ? "but `dev` and `build` give Python the folders in the list `custom.packageExternal.external`"
+        : "so what it adds or protects is absent"
       expansion.reportUnsupported(full, at: entry.origin, "the plug-in \(Shown.text(full)) is not run, \(effect)")
     }
   }

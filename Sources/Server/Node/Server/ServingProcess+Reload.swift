@@ -174,11 +174,21 @@ extension ServingProcess {
     let isSame = deployments.changes(loaded.plan, loaded.trial.chosen).isEmpty && loaded.compiled.node.hasSameAccount(as: current.node)
     _ = deployments.commit(loaded.plan, loaded.trial)
     if !isSame {
+      logNewWarnings(of: loaded.compiled)
       publish(loaded.compiled)
       link.status("serving, revision \(revision)")
     }
     serves(loaded)
     if !loaded.compiled.changesRoutesOnly { pruneFunctionCode() }
+  }
+
+  /// A deployment from a client or another node has no other way to report them.
+  private func logNewWarnings(of compiled: CompiledConfiguration) {
+    guard !compiled.changesRoutesOnly else { return }
+    var known: Set<String> = Set(current.deployments.findings.map(\.description))
+    for warning in compiled.deployments.findings.map(\.description) where known.insert(warning).inserted {
+      log.warning("deployment", ["warning": .string(warning)])
+    }
   }
 
   // MARK: reloading
