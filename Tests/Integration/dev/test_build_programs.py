@@ -104,7 +104,7 @@ class Search(BuildCase):
         folder = self.project({"serverless.yml": service, "go.mod": "module shop", "main.go": MAIN, **secrets})
         done = command("build", folder=folder, environment=self.environment)
         self.assertEqual([path.name for path in folder.glob(".tidegate/build/**/.env*")], [".env.public"], done.stderr)
-        self.assertNotIn("apply only to", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
+        self.assertNotIn("exclude files only", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
 
     def test_a_wildcard_does_not_ship_registry_settings_and_slips_get_warnings(self) -> None:
         self.install("go", 'install -D "$0" "$3"')
@@ -122,7 +122,7 @@ class Search(BuildCase):
             service = {"service": "shop", "provider": {"name": "aws", "runtime": "go1.x"}, "package": {"patterns": patterns},
                        "functions": {"a": {"handler": "bin/a"}}}
             folder = self.project({"serverless.yml": service, **files})
-            self.assertIn("apply only to", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
+            self.assertIn("exclude files only", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
 
     def test_the_projects_own_imports_name_its_module(self) -> None:
         self.install("go", "exit 1")

@@ -295,7 +295,7 @@ class Node(ProductionCase):
         self.build()
         self.assertEqual(self.shipped("*.txt"), ["edited"])
         self.assertNotIn("??=", next((self.cache / "out").rglob("app.js")).read_text())
-        self.assertNotIn("apply only", dev.process.output)
+        self.assertNotIn("exclude files only", dev.process.output)
 
     def test_a_service_of_es_modules_runs_with_and_without_its_package_file(self) -> None:
         read = "readFileSync(new URL('../word.txt', import.meta.url), 'utf8')"
@@ -314,7 +314,7 @@ class Node(ProductionCase):
         dev = self.serve({**files, "serverless.yml": service})
         for name in functions:
             self.assert_body(dev, "word", "/" + name)
-        self.assertNotRegex(dev.process.output, "apply only|Top-level await")
+        self.assertNotRegex(dev.process.output, "exclude files only|Top-level await")
         service["build"]["esbuild"]["banner"] = {"js": "import {createRequire} from 'module';"}
         write(self.folder, {"serverless.yml": service, "word.txt": "edited"})
         self.assert_body(dev, "edited", "/plain")

@@ -174,21 +174,12 @@ extension ServingProcess {
     let isSame = deployments.changes(loaded.plan, loaded.trial.chosen).isEmpty && loaded.compiled.node.hasSameAccount(as: current.node)
     _ = deployments.commit(loaded.plan, loaded.trial)
     if !isSame {
-      logNewWarnings(of: loaded.compiled)
+      loaded.compiled.logWarnings(since: current, to: log)
       publish(loaded.compiled)
       link.status("serving, revision \(revision)")
     }
     serves(loaded)
     if !loaded.compiled.changesRoutesOnly { pruneFunctionCode() }
-  }
-
-  /// A deployment from a client or another node has no other way to report them.
-  private func logNewWarnings(of compiled: CompiledConfiguration) {
-    guard !compiled.changesRoutesOnly else { return }
-    var known: Set<String> = Set(current.deployments.findings.map(\.description))
-    for warning in compiled.deployments.findings.map(\.description) where known.insert(warning).inserted {
-      log.warning("deployment", ["warning": .string(warning)])
-    }
   }
 
   // MARK: reloading
@@ -242,11 +233,10 @@ extension ServingProcess {
     publish(compiled)
     serves(loaded)
     for (index, descriptors) in opened { listen(descriptors, listener: index) }
-    let state = state
     // What is meant for another address, such as having no token, must not come to hold at this one.
     if after.admin.listen == first.admin.listen {
       compiler.runningAdmin = after.admin
-      control.worker.post { $0.adopt(state.adminSnapshot(compiled), listings: []) }
+      control.worker.post { [state] in $0.adopt(state.adminSnapshot(compiled), listings: []) }
     } else {
       state.show(certificatesOf: compiled)
     }
