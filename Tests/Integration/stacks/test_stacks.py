@@ -12,7 +12,7 @@ import unittest
 import zipfile
 
 from support.cluster_nodes import KEY
-from support.harness import free_port, loopback, wait_until
+from support.harness import free_port, full_only, loopback, wait_until
 from support.machines import Machine, Node
 from support.registries import PYTHON, runtime_client_wheel, wheel
 from support.serverless import (AUTHORIZED, FRAMEWORKS, Project, command, function, get, node_settings, node_with, proxy_document, reload,
@@ -58,7 +58,7 @@ class Cluster(unittest.TestCase):
             stacks=STACK))
         expected = hashlib.sha256(data).hexdigest() + "!"
         second = self.start(self.member("b", [first.config["cluster"]["listen"]]))
-        wait_until(lambda: body(second) == expected, "the second node runs the function", 60)
+        self.assertEqual(body(second), expected)
         write(first.folder, {"app/src/index.js": returning("two")})
         self.assertEqual(reload(first)[0], 200)
         wait_until(lambda: body(second) == "two", "the second node runs the new code", 60)
@@ -66,6 +66,33 @@ class Cluster(unittest.TestCase):
         second.stop()
         second.start()
         self.assertEqual(body(second), "two")
+
+    def join_without_code(self):
+        """Returns a new node that cannot download the cluster's only function, and that function's archive under another name."""
+        first = self.start(self.member("a", [], {"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("hi")},
+                                       stacks=STACK))
+        [code] = first.folder.glob("var/functions/**/*.zip")
+        hidden = code.rename(code.with_suffix(".hidden"))
+        second = node_with(*self.member("b", [first.config["cluster"]["listen"]]))
+        second.is_ready = lambda: "have not all arrived" in second.process.output and '"serving"' in second.process.output
+        self.enterContext(second)
+        refusal = second.admin("/readyz")
+        self.assertEqual((refusal.status, "catching up with the cluster's deployments" in refusal.text), (503, True))
+        return second, hidden
+
+    def test_a_new_node_is_ready_when_it_serves_the_apis_of_the_cluster(self):
+        second, hidden = self.join_without_code()
+        hidden.rename(hidden.with_suffix(".zip"))
+        wait_until(lambda: second.admin("/readyz").status == 200, "the second node is ready", 60)
+        self.assertEqual(body(second), "hi")
+
+    @full_only
+    def test_a_new_node_becomes_ready_without_an_api_that_no_node_can_send(self):
+        second, hidden = self.join_without_code()
+        wait_until(lambda: "cannot get an API" in second.process.output, "the second node stops waiting", 60)
+        self.assertEqual((second.admin("/readyz").status, body(second)), (200, 404))
+        hidden.rename(hidden.with_suffix(".zip"))
+        wait_until(lambda: body(second) == "hi", "the second node serves the API", 60)
 
     def test_a_node_without_an_admin_token_does_not_run_functions_that_others_deploy(self):
         first = self.start(self.member("a", [], {"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("hi")},

@@ -14,6 +14,8 @@ extension DeploymentService {
   /// Nanoseconds for which another node's question waits for something to change.
   private static let holdPatience = DispatchTimeInterval.milliseconds(5_000)
   private static let waitingMax = 256
+  /// After this many attempts, which take 20 s, a node becomes ready without the revision. It may exist on no running node.
+  private static let startAttemptsMax: Int = 12
   private static let gatheringTime = DispatchTimeInterval.milliseconds(100)
 
   // MARK: the register
@@ -48,6 +50,9 @@ extension DeploymentService {
     }
   }
 
+  /// Why this node should get no traffic. Later deployments do not count, because all other nodes would leave DNS together.
+  var unreadiness: String? { state.withLock { $0.awaitedAtStart.isEmpty } ? nil : "catching up with the cluster's deployments" }
+
   /// An entry of the register that another node wrote, or this one in an earlier life.
   func hear(_ entry: RegisterEntry) {
     guard let id = Deployment.api(of: entry.name) else { return }
@@ -69,6 +74,7 @@ extension DeploymentService {
       state.pending.insert(id)
       guard let ruling = state.ledger[id].ruling, let digest = ruling.digest else { return nil }
       if state.ledger[id].keeps(digest) { return nil }
+      if !state.isCompared, state.published[id] == nil { state.awaitedAtStart.insert(id) }
       return state.fetching.insert(digest).inserted ? (digest, ruling.entry.version.writer) : nil
     }
     if let (digest, writer) = missing { return fetch(digest, of: id, from: writer, attempt: 0) }
@@ -114,7 +120,7 @@ extension DeploymentService {
         guard let answer, answer.status == 200, RevisionDigest(of: answer.body) == digest else {
           // One that gives to others already is asked again.
           if answer?.status != 503 { state.withLock { $0.counts.fetchesFailed += 1 } }
-          return again(digest, of: id, from: writer, attempt: attempt)
+          return again(digest, of: id, from: writer, attempt: attempt, isBusy: answer?.status == 503)
         }
         // The code comes first: a stored revision counts as complete.
         fetchCode(of: answer.body, from: asked) { [self] isComplete in
@@ -135,7 +141,10 @@ extension DeploymentService {
     }
   }
 
-  private func again(_ digest: RevisionDigest, of id: String, from writer: MemberID, attempt: Int) {
+  private func again(_ digest: RevisionDigest, of id: String, from writer: MemberID, attempt: Int, isBusy: Bool = false) {
+    if !isBusy, attempt >= DeploymentService.startAttemptsMax, state.withLock({ $0.awaitedAtStart.remove(id) != nil }) {
+      log.warning("cannot get an API from the other nodes; it returns 404 here until that is possible", ["api": .string(id)])
+    }
     // From 10 ms on, doubled up to 5 s: at first the nodes may only not know each other yet.
     queue.asyncAfter(deadline: .now() + .milliseconds(min(10 << min(attempt, 9), 5_000))) { [self] in
       fetch(digest, of: id, from: writer, attempt: attempt + 1)

@@ -46,6 +46,8 @@ final class DeploymentService: @unchecked Sendable {
     /// Revisions that are being given to other nodes.
     var giving = 0
     var isCompared = false
+    /// The APIs that the cluster had when this node started, and of which the node serves no revision yet.
+    var awaitedAtStart: Set<String> = []
     /// The main thread will look soon.
     var isWaking = false
     var isEnding = false
@@ -101,7 +103,12 @@ final class DeploymentService: @unchecked Sendable {
   }
 
   /// Call it if a change could not be applied, so that the next one includes it.
-  func restorePending(_ ids: Set<String>) { state.withLock { $0.pending.formUnion(ids) } }
+  func restorePending(_ ids: Set<String>) {
+    state.withLock { state in
+      state.pending.formUnion(ids)
+      state.awaitedAtStart.subtract(ids)
+    }
+  }
 
   /// Reads the files of some APIs of the served configuration or, with nil, those of all APIs of any configuration.
   func files(in node: CompiledNode, of ids: Set<String>? = nil, rereads: Bool = false) -> FiledAPI.Files {
@@ -327,6 +334,9 @@ final class DeploymentService: @unchecked Sendable {
       state.counts.refused += UInt64(fresh.count)
       state.refused = isRefused
       for (change, names) in zip(changed, stages) { (state.published[change.id], state.stages[change.id]) = (change.source?.digest, names) }
+      state.awaitedAtStart = state.awaitedAtStart.filter {
+        state.published[$0] == nil && isRefused[$0] == nil && state.ledger[$0].ruling?.digest != nil
+      }
       state.serial += 1
       defer { state.waiting = [:] }
       return (Array(state.waiting.values), fresh, state.ledger)

@@ -249,7 +249,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     }
     for name in upstreams?.value.unresolved ?? [] { reasons.append("upstream \(name): its names are not resolved yet") }
     if let reason = clusterService.withLock({ $0 }).flatMap({ $0.exclusion($0.loop.status) }) { reasons.append(reason) }
-    return reasons + [controlPlane.unreadiness, kubernetes?.unreadiness].compactMap(\.self)
+    return reasons + [controlPlane.unreadiness, deploymentService?.unreadiness, kubernetes?.unreadiness].compactMap(\.self)
   }
 
   func configurationJSON() -> String { published.withLock { $0.json } }
