@@ -78,7 +78,11 @@ class Obstacles(BuildCase):
             self.assertIn(reason, dev.process.output)
         write(self.folder, {"absent/x.py": ""})
         (self.folder / "absent/linked").symlink_to("../api")
-        self.assertIn("do not follow the link", command("build", folder=self.folder / "api", environment=self.environment).stderr)
+        settings["custom"]["packageExternal"]["extenral"] = ["../lib"]
+        write(self.folder, {"api/serverless.yml": service() | settings})
+        output = command("build", folder=self.folder / "api", environment=self.environment).stderr
+        self.assertIn("do not follow the link", output)
+        self.assertIn("adds only the folders in the list", output)
 
     def test_steps_come_from_the_state_of_the_failed_code(self) -> None:
         dev = self.serve({"src/index.py": MISTAKES, "lib/common.py": "", "template.yaml": template(

@@ -11,6 +11,9 @@ struct ExternalFolders {
   /// Folders for the module search path, with copies of those files.
   func packages() throws -> [String] {
     guard let files = code.property("ExternalFiles") else { return [] }
+    if files["HasOtherSettings"]?.isNull == false {
+      context.note("warning: serverless-package-external adds only the folders in the list `custom.packageExternal.external` here")
+    }
     var selections: [PackagePatterns] = []
     for entry in Bundler.texts(files["Linked"]) {
       let path: String = BuildFiles.absolute(entry, in: code.path)

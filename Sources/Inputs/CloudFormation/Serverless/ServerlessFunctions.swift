@@ -115,11 +115,13 @@ struct ServerlessFunctions {
 
   /// What a pattern such as `../common/**` or serverless-package-external adds to the service. A function with a `module` gets neither.
   private func externalFiles(of function: Node) -> Node {
-    let linked: [Node] = service.plugins.has("package-external") ? custom["packageExternal"]["external"].items : []
+    let hasPlugin: Bool = service.plugins.has("package-external")
+    let linked: [Node] = hasPlugin ? custom["packageExternal"]["external"].items.compactMap(\.knownText).map { Node($0) } : []
+    let hasOtherSettings: Bool = hasPlugin && (linked.isEmpty || custom["packageExternal"].members.count > 1)
     func isOutside(_ pattern: String) -> Bool { pattern.parts(separatedBy: "/").first { $0 != "." } == ".." }
     let texts: [String] = patterns(of: function).compactMap(\.knownText).filter { isOutside($0) || $0.hasPrefix("!") }
-    guard function["module"].isNull, !linked.isEmpty || texts.contains(where: isOutside) else { return .null }
-    return ["Linked": Node(linked.compactMap(\.knownText).map { Node($0) }), "Patterns": Node(texts.map { Node($0) })]
+    guard function["module"].isNull, hasPlugin || texts.contains(where: isOutside) else { return .null }
+    return ["Linked": Node(linked), "Patterns": Node(texts.map { Node($0) }), "HasOtherSettings": hasOtherSettings ? "true" : .null]
   }
 
   /// What the plug-ins would build, as the `Metadata` that the builders read.
