@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import socket
 import stat
 import unittest
@@ -67,17 +68,24 @@ class Cluster(unittest.TestCase):
         second.start()
         self.assertEqual(body(second), "two")
 
-    def join_without_code(self):
+    def join_without_code(self, *, is_late=False):
         """Returns a new node that cannot download the cluster's only function, and that function's archive under another name."""
         first = self.start(self.member("a", [], {"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("hi")},
                                        stacks=STACK))
         [code] = first.folder.glob("var/functions/**/*.zip")
         hidden = code.rename(code.with_suffix(".hidden"))
         second = node_with(*self.member("b", [first.config["cluster"]["listen"]]))
-        second.is_ready = lambda: "have not all arrived" in second.process.output and '"serving"' in second.process.output
-        self.enterContext(second)
+        second.is_ready = lambda: '"serving"' in second.process.output
+        if is_late:
+            os.killpg(first.process.pid, signal.SIGSTOP)
+        try:
+            self.enterContext(second)
+        finally:
+            os.killpg(first.process.pid, signal.SIGCONT)
+        reason = "catching up with the cluster's deployments"
+        wait_until(lambda: reason in second.admin("/overview", fields=AUTHORIZED).text, "the second node reports what it waits for", 60)
         refusal = second.admin("/readyz")
-        self.assertEqual((refusal.status, "catching up with the cluster's deployments" in refusal.text), (503, True))
+        self.assertEqual((refusal.status, reason in refusal.text), (503, True))
         return second, hidden
 
     def test_a_new_node_is_ready_when_it_serves_the_apis_of_the_cluster(self):
@@ -87,8 +95,8 @@ class Cluster(unittest.TestCase):
         self.assertEqual(body(second), "hi")
 
     @full_only
-    def test_a_new_node_becomes_ready_without_an_api_that_no_node_can_send(self):
-        second, hidden = self.join_without_code()
+    def test_a_node_that_joins_late_becomes_ready_without_an_api_that_no_node_can_send(self):
+        second, hidden = self.join_without_code(is_late=True)
         wait_until(lambda: "cannot get an API" in second.process.output, "the second node stops waiting", 60)
         self.assertEqual((second.admin("/readyz").status, body(second)), (200, 404))
         hidden.rename(hidden.with_suffix(".zip"))

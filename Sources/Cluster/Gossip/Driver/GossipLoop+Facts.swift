@@ -47,15 +47,16 @@ extension GossipLoop {
   }
 
   /// Calls `done` once this node knows what the others share, or is alone.
-  public func whenCompared(_ done: @escaping @Sendable () -> Void) {
-    waitingToCompare.append(done)
+  /// - Parameter orAlone: false to wait until there is another node.
+  public func whenCompared(orAlone: Bool = true, _ done: @escaping @Sendable () -> Void) {
+    waitingToCompare.append((orAlone, done))
     perform(facts.compareNow())
   }
 
   func tellCompared() {
     guard !waitingToCompare.isEmpty, facts.isCompared || isAlone else { return }
-    for done in waitingToCompare { done() }
-    waitingToCompare = []
+    for waiting in waitingToCompare where facts.isCompared || waiting.orAlone { waiting.done() }
+    waitingToCompare.removeAll { facts.isCompared || $0.orAlone }
   }
 
   /// Writes a name of the register that all nodes share, or deletes it with nil; the others hear of it within a moment.

@@ -55,7 +55,7 @@ public final class GossipLoop: @unchecked Sendable {
   /// When a packet under each key came last.
   private var heardUnder: [(key: KeyID, wall: WallTime)] = []
   private var waitingToBeTold: [(withLog: Bool, done: @Sendable () -> Void)] = []
-  var waitingToCompare: [@Sendable () -> Void] = []
+  var waitingToCompare: [(orAlone: Bool, done: @Sendable () -> Void)] = []
   private var isStarved = false
   /// Some may wait in the socket: more than a turn's worth is not reported again.
   private var hasDatagrams = false

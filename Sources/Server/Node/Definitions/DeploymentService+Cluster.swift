@@ -14,7 +14,7 @@ extension DeploymentService {
   /// Nanoseconds for which another node's question waits for something to change.
   private static let holdPatience = DispatchTimeInterval.milliseconds(5_000)
   private static let waitingMax = 256
-  /// After this many attempts, which take 20 s, a node becomes ready without the revision. It may exist on no running node.
+  /// After this many attempts, which take at least 20 s, a node becomes ready without the revision. It may exist on no running node.
   private static let startAttemptsMax: Int = 12
   private static let gatheringTime = DispatchTimeInterval.milliseconds(100)
 
@@ -37,6 +37,7 @@ extension DeploymentService {
     let deadline = DispatchTime.now() + seconds
     let loop = state.withLock { $0.loop }
     loop?.post { [self] loop in
+      loop.whenCompared(orAlone: false) { [self] in state.withLock { $0.hasMetCluster = true } }
       loop.whenCompared { [self] in
         state.withLock { $0.isCompared = true }
         progress.signal()
@@ -74,7 +75,9 @@ extension DeploymentService {
       state.pending.insert(id)
       guard let ruling = state.ledger[id].ruling, let digest = ruling.digest else { return nil }
       if state.ledger[id].keeps(digest) { return nil }
-      if !state.isCompared, state.published[id] == nil { state.awaitedAtStart.insert(id) }
+      // A node that has served APIs alone may be the only ready one.
+      let isJoining: Bool = !state.isCompared || !state.hasMetCluster && state.published.isEmpty
+      if isJoining, state.published[id] == nil { state.awaitedAtStart.insert(id) }
       return state.fetching.insert(digest).inserted ? (digest, ruling.entry.version.writer) : nil
     }
     if let (digest, writer) = missing { return fetch(digest, of: id, from: writer, attempt: 0) }

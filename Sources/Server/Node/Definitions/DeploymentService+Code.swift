@@ -53,6 +53,9 @@ private final class ArchiveDownload: @unchecked Sendable {
     CodeTransfer.request(CodePiece(digest, offset: download?.offset ?? 0), from: node, over: service.cache, timeout: .seconds(30)) {
       response in
       self.service.queue.async { [self] in
+        if case .failed = response {
+          service.log.warning("cannot download function code from another node; trying again", ["node": .string(node.name)])
+        }
         guard case .done(let piece) = response else { return completion(false) }
         receive(piece, of: digest)
       }

@@ -46,7 +46,9 @@ final class DeploymentService: @unchecked Sendable {
     /// Revisions that are being given to other nodes.
     var giving = 0
     var isCompared = false
-    /// The APIs that the cluster had when this node started, and of which the node serves no revision yet.
+    /// Unlike `isCompared`, it stays false while the node is alone.
+    var hasMetCluster: Bool = false
+    /// The APIs that the cluster had when this node joined it, and of which the node serves no revision yet.
     var awaitedAtStart: Set<String> = []
     /// The main thread will look soon.
     var isWaking = false

@@ -164,7 +164,8 @@ extension ServerState {
       NodeProblem(
         kind: .outdatedPeer, message: "\(name) runs 0.1.0, which cannot hold this many keys and may accept deleted ones; upgrade it")
     }
+    let joining: [NodeProblem] = deploymentService.unreadiness.map { [NodeProblem(kind: .notServed, message: $0)] } ?? []
     return failures + (receipt.isolation.map { [NodeProblem(kind: .isolated, message: $0)] } ?? []) + outdated + controlPlane.problems
-      + controlPlane.events.problems
+      + controlPlane.events.problems + joining
   }
 }
