@@ -74,14 +74,20 @@ import Testing
   @Test(arguments: [
     ("*", false), ("execute-api:/*", false), ("arn:aws:execute-api:*", false), ("arn:aws:execute-api:us-*:*:a?i/prod/*", false),
     ("arn:aws:execute-api:${aws:RequestedRegion}:*:api/*", false), ("arn:aws:lambda:*:222222222222:*", false),
-    ("arn:aws:execute-api:*:222222222222:*', 'execute-api:/*", false), ("arn:aws:execute-api:*:222222222222:*", true),
+    ("arn:aws:execute-api:*:222222222222:*', 'execute-api:/other/*", true), ("arn:aws:execute-api:*:222222222222:*", true),
     ("arn:aws:execute-api:eu-*:*", true), ("arn:aws:execute-api:*:*:api2/*", true), ("arn:aws-cn:execute-api:*:*:*", true),
-    ("arn:aws:apigateway:*::/restapis/api/*", true),
+    ("arn:aws:apigateway:*::/restapis/api/*", true), ("arn:aws:execute-api:*:*:api", true), ("arn:aws:execute-api:*:*:api*", false),
   ])
   func aStatementAboutAnotherAPICausesAWarning(_ resources: String, _ expected: Bool) throws {
     let denial: PolicyDocument = try policy("{'Effect': 'Deny', 'Principal': '*', 'Action': '*', 'Resource': ['\(resources)']}", .resource)
     #expect(denial.warnings.count == (expected ? 1 : 0))
     if expected { #expect(denial.evaluate(request()) == .implicitDeny) }
+  }
+
+  @Test func anAllowMayNameSeveralAPIsAndAForeignExceptionIsCalledOne() throws {
+    let (start, other): (String, String) = ("{'Effect': 'Allow', 'Principal': '*', 'Action': '*'", "'arn:aws:execute-api:*:*:api2/*'")
+    #expect(try policy("\(start), 'Resource': [\(other), 'execute-api:/*']}", .resource).warnings.isEmpty)
+    #expect(try policy("\(start), 'NotResource': \(other)}", .resource).warnings.first?.contains(" excepts ") == true)
   }
 
   @Test func statementsAboutOtherServicesMayUseTheirKeys() throws {

@@ -21,7 +21,7 @@ public final class PolicyDocument: Sendable {
     let resources: [PolicyPattern]
     let negatesResources: Bool
     let conditions: [PolicyCondition]
-    /// Its first resource, if they all belong to other APIs than the policy's own.
+    /// Its first resource that matches no route of the policy's API. An Allow has one only if none of its resources matches.
     let foreignResource: String?
 
     init(
@@ -40,7 +40,7 @@ public final class PolicyDocument: Sendable {
   public let name: String
   /// Whether a condition reads `User-Agent` or `Referer`. If not, the caller need not look them up.
   public let readsHeaders: Bool
-  /// One for each statement that names only other APIs, as a policy that is copied from AWS does.
+  /// One for each statement that names another API, as a policy that is copied from AWS does.
   public let warnings: [String]
   /// The denials come first, so the first statement that applies decides.
   private let statements: [Statement]
@@ -62,8 +62,8 @@ public final class PolicyDocument: Sendable {
     self.name = name
     warnings = all.compactMap { statement in
       statement.foreignResource.map {
-        "\(statement.reference) names \(Shown.text($0)), which matches no route, because this API is \(apiARN ?? ""); "
-          + "write the resource as `execute-api:/STAGE/METHOD/PATH`"
+        "\(statement.reference) \(statement.negatesResources ? "excepts" : "names") \(Shown.text($0)), which matches no route, "
+          + "because those of this API start with \(apiARN ?? "")/; write the resource as `execute-api:/STAGE/METHOD/PATH`"
       }
     }
     statements = all.filter { !$0.isAllow } + all.filter(\.isAllow)

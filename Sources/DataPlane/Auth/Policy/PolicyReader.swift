@@ -68,15 +68,16 @@ struct PolicyReader {
           operator: member.name, member.value, hasVariables: hasVariables, at: path + ["Condition", member.name])
       }
     }
+    let foreign: [String] = kind == .resource ? texts.filter(matchesNoRoute) : []
     return PolicyDocument.Statement(
       StatementReference(policy: name, number: number, sid: json["Sid"]?.stringValue, negatesResources: resource.isNegated),
       isAllow: isAllow, actions: actions,
       principals: try principals(of: json, at: path), resources: resources, negatesResources: resource.isNegated, conditions: conditions,
-      foreignResource: kind == .resource && texts.allSatisfy(isOfAnotherAPI) ? texts.first : nil)
+      foreignResource: isAllow && foreign.count < texts.count ? nil : foreign.first)
   }
 
-  /// Whether a resource names another service, API, account or region, and so matches no route.
-  private func isOfAnotherAPI(_ pattern: String) -> Bool {
+  /// Whether a resource names another service, API, account or region, or ends before the stage.
+  private func matchesNoRoute(_ pattern: String) -> Bool {
     let fields: [Substring] = pattern.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
     // A function URL has Lambda's ARN.
     guard let apiARN, fields.count > 3, fields[2] != "lambda" else { return false }
@@ -88,7 +89,8 @@ struct PolicyReader {
       if field.contains("$") { return false }
       if !WildcardPattern(String(field)).matches(String(value)) { return true }
     }
-    return !start.hasPrefix(literal) && !literal.hasPrefix(start)
+    if start.hasPrefix(literal) { return literal == fields.last }
+    return !literal.hasPrefix(start)
   }
 
   private func actions(of json: JSONValue, at path: [String]) throws(PolicyError) -> UInt8 {
