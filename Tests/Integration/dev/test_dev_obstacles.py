@@ -61,6 +61,7 @@ class Obstacles(BuildCase):
                           "old/prices/net.py": "WORD = 'other'", "common/text/end.py": "END = '.'", "tax.py": "TAX = '7'",
                           "common/text/local.py": "", "common/text/keys.txt": "", "api/common/own.py": ""})
         self.assert_body(dev, "first7.")
+        self.assertIn("exclude files only", dev.process.output)
         write(self.folder, {"libs/prices/net.py": "WORD = 'edited'", "common/text/end.py": "END = '!'"})
         self.assert_body(dev, "edited7!")
         write(self.folder, {"api/tax.py": ""})
@@ -70,12 +71,14 @@ class Obstacles(BuildCase):
         self.assertEqual(sorted(shipped), ["end.py", "net.py", "tax.py"])
 
     def test_slips_in_external_folders_leave_the_service_as_it_is(self) -> None:
-        settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["..", "../absent"]}}}
+        settings = {"plugins": ["serverless-package-external"], "custom": {"packageExternal": {"external": ["..", "../absent"]}},
+                    "package": {"patterns": ["../absent/**"]}}
         code = "def handler(*_): return {'statusCode': 200, 'body': '%s'}"
         dev = self.serve({"api/serverless.yml": service() | settings, "api/index.py": code % "own", "index.py": code % "other"})
         self.assert_body(dev, "own")
         for reason in ("a folder that contains the service", "../absent, which does not exist"):
             self.assertIn(reason, dev.process.output)
+        self.assertNotIn("exclude files only", dev.process.output)
         write(self.folder, {"absent/x.py": ""})
         (self.folder / "absent/linked").symlink_to("../api")
         settings["custom"]["packageExternal"]["extenral"] = ["../lib"]

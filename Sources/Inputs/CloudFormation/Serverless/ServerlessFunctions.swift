@@ -30,13 +30,20 @@ struct ServerlessFunctions {
       add(name, function, role: role(of: name, function, shared: statements))
     }
     for event in events where !["http", "httpApi", "websocket"].contains(event.type) { addSource(of: event) }
-    let bundlesAll: Bool = service.functions.entries.allSatisfy { isBundled($0.value) }
+    let followsAll: Bool = service.functions.entries.allSatisfy { isBundled($0.value) || onlyAddsToPython($0.value) }
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
     for settings in packages where settings.isMap { _ = service.keys.check(settings, as: .packaging) }
-    if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
+    if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !followsAll {
       let effect: String = "so other functions can read files of the service that a deployment leaves out"
       expansion.warn(at: patterns.origin, "the patterns of `package` exclude files only from Node.js bundles and Go programs, \(effect)")
     }
+  }
+
+  private func onlyAddsToPython(_ function: Node) -> Bool {
+    let isPython: Bool = function["runtime"].or(provider["runtime"]).text?.hasPrefix("python") == true
+    let hasExcludeList: Bool = !service.root["package"]["exclude"].or(function["package"]["exclude"]).isNull
+    let onlyIncludes: Bool = !hasExcludeList && patterns(of: function).allSatisfy { $0.knownText?.hasPrefix("!") == false }
+    return isPython && onlyIncludes && function["module"].isNull
   }
 
   private func isBundled(_ function: Node) -> Bool {
