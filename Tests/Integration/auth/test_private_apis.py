@@ -107,7 +107,8 @@ class CopiedPolicy(unittest.TestCase):
         own = {"openapi": "api.json", "stages": {"prod": {}, "test": {}}}
         plain = {"name": "plain", "hosts": ["plain.test"], "policy": copied, "routes": {"$default": {"upstream": "main"}}}
         matching = {"apis": [own | {"id": "abc"}], "execute_api": {"account": "111122223333", "region": "eu-west-1"}}
-        for settings, subjects in (({"apis": [own, plain]}, ["api.json", "plain"]), (matching, [])):
+        configured = {"apis": [own | {"policy": copied}]}
+        for settings, subjects in (({"apis": [own, plain]}, ["api.json", "plain"]), (configured, [".policy"]), (matching, [])):
             files = {"api.json": document({"/admin": {"get": proxied(1)}}, policy=copied), "tidegate.yaml": configuration(1, **settings)}
             with Project(files) as folder:
                 done = command("validate", folder=folder)

@@ -31,7 +31,7 @@ class OptionsNamed(BuildCase):
         self.assertEqual(dev.get("/Prod/hello").status, 403)
         dev.wait_for("resource policy allows this caller and its address")
         for line in ("warning: ", "resource policy allows this caller"):
-            self.assertRegex(dev.process.output, line + ".*111122223333:., which matches no route, because .* start with .*:000000000000:")
+            self.assertRegex(dev.process.output, line + ".*111122223333:., which matches no route, because .* API are .*:000000000000:")
 
     def test_a_mapping_without_the_stage_lists_its_keys(self) -> None:
         stack = template(Hello=python(Environment={"Variables": {"A": {"Fn::FindInMap": ["Sizes", {"Ref": "Stage"}, "a"]}}}))

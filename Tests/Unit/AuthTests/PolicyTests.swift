@@ -77,6 +77,7 @@ import Testing
     ("arn:aws:execute-api:*:222222222222:*', 'execute-api:/other/*", true), ("arn:aws:execute-api:*:222222222222:*", true),
     ("arn:aws:execute-api:eu-*:*", true), ("arn:aws:execute-api:*:*:api2/*", true), ("arn:aws-cn:execute-api:*:*:*", true),
     ("arn:aws:apigateway:*::/restapis/api/*", true), ("arn:aws:execute-api:*:*:api", true), ("arn:aws:execute-api:*:*:api*", false),
+    ("execute-api:/prod", true), ("execute-api:/prod/", true), ("execute-api:/prod*", false), ("execute-api:/prod/GET/", false),
   ])
   func aStatementAboutAnotherAPICausesAWarning(_ resources: String, _ expected: Bool) throws {
     let denial: PolicyDocument = try policy("{'Effect': 'Deny', 'Principal': '*', 'Action': '*', 'Resource': ['\(resources)']}", .resource)

@@ -63,7 +63,7 @@ public final class PolicyDocument: Sendable {
     warnings = all.compactMap { statement in
       statement.foreignResource.map {
         "\(statement.reference) \(statement.negatesResources ? "excepts" : "names") \(Shown.text($0)), which matches no route, "
-          + "because those of this API start with \(apiARN ?? "")/; write the resource as `execute-api:/STAGE/METHOD/PATH`"
+          + "because those of this API are \(apiARN ?? "")/STAGE/METHOD/PATH; write the resource as `execute-api:/STAGE/METHOD/PATH`"
       }
     }
     statements = all.filter { !$0.isAllow } + all.filter(\.isAllow)

@@ -76,7 +76,7 @@ struct PolicyReader {
       foreignResource: isAllow && foreign.count < texts.count ? nil : foreign.first)
   }
 
-  /// Whether a resource names another service, API, account or region, or ends before the stage.
+  /// Whether a resource names another service, API, account or region, or ends before the method.
   private func matchesNoRoute(_ pattern: String) -> Bool {
     let fields: [Substring] = pattern.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
     // A function URL has Lambda's ARN.
@@ -89,8 +89,8 @@ struct PolicyReader {
       if field.contains("$") { return false }
       if !WildcardPattern(String(field)).matches(String(value)) { return true }
     }
-    if start.hasPrefix(literal) { return literal == fields.last }
-    return !literal.hasPrefix(start)
+    guard start.hasPrefix(literal) || literal.hasPrefix(start) else { return true }
+    return literal == fields.last && literal.dropFirst(start.count).split(separator: "/").count < 2
   }
 
   private func actions(of json: JSONValue, at path: [String]) throws(PolicyError) -> UInt8 {

@@ -126,7 +126,7 @@ extension DeploymentService {
           return again(digest, of: id, from: writer, attempt: attempt, isBusy: answer?.status == 503)
         }
         // The code comes first: a stored revision counts as complete.
-        fetchCode(of: answer.body, from: asked) { [self] isComplete in
+        fetchCode(of: answer.body, api: id, from: asked) { [self] isComplete in
           guard isComplete else {
             state.withLock { $0.counts.fetchesFailed += 1 }
             return again(digest, of: id, from: writer, attempt: attempt)

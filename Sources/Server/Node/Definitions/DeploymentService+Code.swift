@@ -11,8 +11,8 @@ extension DeploymentService {
   /// Fetches the archives of a revision that this node does not have yet. Call it on `queue`, where `completion` runs too.
   ///
   /// - Parameter completion: receives whether all archives are now stored.
-  func fetchCode(of revision: [UInt8], from node: CacheMember, completion: @escaping @Sendable (Bool) -> Void) {
-    ArchiveDownload(self, archives: (try? Revision(revision))?.archives ?? [], from: node, completion: completion).advance()
+  func fetchCode(of revision: [UInt8], api: String, from node: CacheMember, completion: @escaping @Sendable (Bool) -> Void) {
+    ArchiveDownload(self, archives: (try? Revision(revision))?.archives ?? [], api: api, from: node, completion: completion).advance()
   }
 
   /// The archives that stored revisions need. Nil while a revision is being fetched, or if one cannot be read.
@@ -34,14 +34,19 @@ extension DeploymentService {
 /// SAFETY: (@unchecked Sendable) it is used only on the deployment service's queue.
 private final class ArchiveDownload: @unchecked Sendable {
   private let service: DeploymentService
+  private let api: String
   private let node: CacheMember
   private let completion: @Sendable (Bool) -> Void
   private var archives: [SHA256Digest]
   private var download: CodeStore.Download?
 
-  init(_ service: DeploymentService, archives: [SHA256Digest], from node: CacheMember, completion: @escaping @Sendable (Bool) -> Void) {
+  init(
+    _ service: DeploymentService, archives: [SHA256Digest], api: String, from node: CacheMember,
+    completion: @escaping @Sendable (Bool) -> Void
+  ) {
     self.service = service
     self.archives = archives
+    self.api = api
     self.node = node
     self.completion = completion
   }
@@ -54,7 +59,8 @@ private final class ArchiveDownload: @unchecked Sendable {
       response in
       self.service.queue.async { [self] in
         if case .failed = response {
-          service.log.warning("cannot download function code from another node; trying again", ["node": .string(node.name)])
+          service.log.warning(
+            "cannot download function code from another node; trying again", ["api": .string(api), "node": .string(node.name)])
         }
         guard case .done(let piece) = response else { return completion(false) }
         receive(piece, of: digest)

@@ -114,7 +114,10 @@ struct RevisionCompiler {
         guard let canary = stage.canary else { continue }
         addTools(to: canary, (sources[own?.canary?.document ?? ""] ?? main).definition, layers, from, isStrict: false)
       }
-      warnings += Set(deployed.plans.flatMap(\.restrictions.policyWarnings)).sorted().map { "\(from.file(0)): \($0)" }
+      for warning in Set(deployed.plans.flatMap(\.restrictions.policyWarnings)).sorted() {
+        let place: String? = api.access.policy == nil ? nil : from.place
+        warnings.append(place.map { places.fault("\($0).policy", warning) } ?? "\(from.file(0)): \(warning)")
+      }
       return deployed
     } catch {
       note(error.faults, from, documents: api.documentPaths.compactMap { path in sources[path].map { (path, $0.document) } })
