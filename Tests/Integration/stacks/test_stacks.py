@@ -90,6 +90,7 @@ class Cluster(unittest.TestCase):
 
     def test_a_new_node_is_ready_when_it_serves_the_apis_of_the_cluster(self):
         second, hidden = self.join_without_code()
+        wait_until(lambda: "it does not have the archive" in second.process.output, "the second node logs why its download fails", 60)
         hidden.rename(hidden.with_suffix(".zip"))
         wait_until(lambda: second.admin("/readyz").status == 200, "the second node is ready", 60)
         self.assertEqual(body(second), "hi")

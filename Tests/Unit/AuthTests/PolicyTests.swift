@@ -78,6 +78,7 @@ import Testing
     ("arn:aws:execute-api:eu-*:*", true), ("arn:aws:execute-api:*:*:api2/*", true), ("arn:aws-cn:execute-api:*:*:*", true),
     ("arn:aws:apigateway:*::/restapis/api/*", true), ("arn:aws:execute-api:*:*:api", true), ("arn:aws:execute-api:*:*:api*", false),
     ("execute-api:/prod", true), ("execute-api:/prod/", true), ("execute-api:/prod*", false), ("execute-api:/prod/GET/", false),
+    ("execute-api:/$default", true), ("execute-api:/$default/*", false), ("execute-api:/${aws:username}", false),
   ])
   func aStatementAboutAnotherAPICausesAWarning(_ resources: String, _ expected: Bool) throws {
     let denial: PolicyDocument = try policy("{'Effect': 'Deny', 'Principal': '*', 'Action': '*', 'Resource': ['\(resources)']}", .resource)

@@ -84,9 +84,10 @@ struct PolicyReader {
     var own: [Substring] = (apiARN + "/").split(separator: ":", maxSplits: fields.count - 1, omittingEmptySubsequences: false)
     let start: Substring = own.removeLast()
     // The last field also covers the stage, the method and the path, so only its text before any wildcard or variable is compared.
-    let literal: Substring = fields[fields.count - 1].prefix { !"*?$".contains($0) }
+    let literal: Substring = fields[fields.count - 1].split(separator: "${", omittingEmptySubsequences: false)[0]
+      .prefix { !"*?".contains($0) }
     for (field, value) in zip(fields, own) {
-      if field.contains("$") { return false }
+      if field.contains("${") { return false }
       if !WildcardPattern(String(field)).matches(String(value)) { return true }
     }
     guard start.hasPrefix(literal) || literal.hasPrefix(start) else { return true }

@@ -58,12 +58,13 @@ private final class ArchiveDownload: @unchecked Sendable {
     CodeTransfer.request(CodePiece(digest, offset: download?.offset ?? 0), from: node, over: service.cache, timeout: .seconds(30)) {
       response in
       self.service.queue.async { [self] in
-        if case .failed = response {
-          service.log.warning(
-            "cannot download function code from another node; trying again", ["api": .string(api), "node": .string(node.name)])
-        }
-        guard case .done(let piece) = response else { return completion(false) }
-        receive(piece, of: digest)
+        if case .done(let piece) = response { return receive(piece, of: digest) }
+        let reason: String =
+          response == .unsupported ? "it does not have the archive" : "it is unreachable, is too slow or cannot read the archive"
+        service.log.warning(
+          "cannot download function code from another node; trying again",
+          ["api": .string(api), "node": .string(node.name), "reason": .string(reason)])
+        completion(false)
       }
     }
   }
