@@ -8,6 +8,10 @@ import Records
 ///
 /// SAFETY: (@unchecked Sendable) RocksDB's handles may be used by several threads; they are given back with the last reference.
 public final class RecordDatabase: @unchecked Sendable {
+  /// Shared by all databases. By default each has its own cache of at least 8 MiB, which slowly fills with blocks of deleted files.
+  /// SAFETY: (nonisolated(unsafe)) the cache has its own locks and is never destroyed.
+  nonisolated(unsafe) private static let blockCache: OpaquePointer = rocksdb_cache_create_lru(4 << 20)
+
   private let options: OpaquePointer
   private let reading: OpaquePointer
   private let writing: OpaquePointer
@@ -53,6 +57,7 @@ public final class RecordDatabase: @unchecked Sendable {
     // RocksDB 9 would write version 6, which a build with RocksDB 7 reports as corrupt.
     let table: OpaquePointer = rocksdb_block_based_options_create()
     rocksdb_block_based_options_set_format_version(table, 5)
+    rocksdb_block_based_options_set_block_cache(table, RecordDatabase.blockCache)
     rocksdb_options_set_block_based_table_factory(options, table)
     rocksdb_block_based_options_destroy(table)
     let recovery = opening == .strict ? rocksdb_tolerate_corrupted_tail_records_recovery : rocksdb_point_in_time_recovery
