@@ -11,6 +11,19 @@ struct IdentityRemovals: Sendable {
   /// Where a name is defined. The first of these hides the others.
   enum Source: Sendable { case configuration, adminAPI, stack }
 
+  private struct Contents: Equatable, Sendable {
+    let configured: Set<String>
+    let filed: Set<String>
+    let retired: [String: WallTime]
+    let removed: [String: WallTime]
+
+    var lines: [String] {
+      let names: [String] = configured.map { "configured \($0)" } + filed.map { "filed \($0)" }
+      return names + retired.map { "retired \($0.key) \($0.value.nanoseconds)" }
+        + removed.map { "removed \($0.key) \($0.value.nanoseconds)" }
+    }
+  }
+
   static let fileName: String = "iam-names"
   private static let bytesMax: Int = 16 << 20
   private static let retiredRolesMax: Int = 10_000
@@ -22,7 +35,11 @@ struct IdentityRemovals: Sendable {
   private var filedRoles: Set<String> = []
   private var sources: [String: Source] = [:]
   /// What the file holds. Nil until it has been read.
-  private var stored: [String]?
+  private var stored: Contents?
+
+  private var contents: Contents {
+    Contents(configured: Set(sources.filter { $0.value == .configuration }.keys), filed: filedRoles, retired: retiredRoles, removed: times)
+  }
 
   /// Notes which names have disappeared or changed hands since the last call, and stores that. After an error, `times` is still current.
   mutating func update(_ current: [String: Source], filedRoles roles: Set<String>, in folder: String, now: WallTime) throws(DataFile.Fault)
@@ -38,19 +55,18 @@ struct IdentityRemovals: Sendable {
     times = times.filter { now < $0.value + .seconds(IdentityRequests.sessionSecondsMax) }
     for name in filedRoles.subtracting(roles) { retiredRoles[name] = now }
     filedRoles = roles
-    for oldest in retiredRoles.sorted(by: { $0.value > $1.value }).dropFirst(IdentityRemovals.retiredRolesMax) {
-      retiredRoles[oldest.key] = nil
+    if retiredRoles.count > IdentityRemovals.retiredRolesMax {
+      for oldest in retiredRoles.sorted(by: { $0.value > $1.value }).dropFirst(IdentityRemovals.retiredRolesMax) {
+        retiredRoles[oldest.key] = nil
+      }
     }
     if let failure { throw failure }
-    let configured: [String] = sources.filter { $0.value == .configuration }.map { "configured \($0.key)" }
-    let filed: [String] = filedRoles.map { "filed \($0)" }
-    let retired: [String] = retiredRoles.map { "retired \($0.key) \($0.value.nanoseconds)" }
-    let lines: [String] = (configured + filed + retired + times.map { "removed \($0.key) \($0.value.nanoseconds)" }).sorted()
-    guard lines != stored else { return }
+    let wanted: Contents = contents
+    guard wanted != stored else { return }
     // If this fails, the write reports it.
     try? FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    try DataFile.replace(path, Array((["format 1"] + lines).map { $0 + "\n" }.joined().utf8))
-    stored = lines
+    try DataFile.replace(path, Array((["format 1"] + wanted.lines.sorted()).map { $0 + "\n" }.joined().utf8))
+    stored = wanted
   }
 
   private mutating func load(_ path: String) throws(DataFile.Fault) {
@@ -67,6 +83,6 @@ struct IdentityRemovals: Sendable {
         times[words[1]] = max(WallTime(nanoseconds: time), times[words[1]] ?? .zero)
       }
     }
-    stored = lines
+    stored = contents
   }
 }
