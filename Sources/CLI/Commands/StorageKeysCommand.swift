@@ -8,11 +8,12 @@ public enum StorageKeysCommand {
   public static func run(configuration path: String) -> Int32 {
     guard let (configuration, _) = NodeCommands.load(path) else { return 1 }
     let (folder, keys): (String, StorageKeys) = (configuration.node.data, configuration.node.storage)
+    let survey = StoreSurvey(of: folder)
     // A store that cannot be read must not make its key look unused.
-    let unreadable: [String] = StartCheck.storeRefusals(in: folder)
+    let unreadable: [String] = StartCheck.storeRefusals(survey)
     for refusal in unreadable { NodeCommands.complain(refusal) }
     if !unreadable.isEmpty { return 1 }
-    let encryption = StorageEncryption(folder: folder)
+    let encryption = StorageEncryption(survey)
     if encryption.stores.isEmpty { print("\(folder) has no stores with secrets") }
     for (name, forms) in encryption.stores {
       let states: [String] = forms.map { $0 == .plain ? "not encrypted" : "encrypted with key \($0)" }

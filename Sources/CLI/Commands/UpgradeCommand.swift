@@ -14,10 +14,9 @@ public enum UpgradeCommand {
   /// Whether this binary can serve a configuration and read its data folder. Changes nothing.
   public static func check(configuration path: String) -> Int32 {
     guard NodeCommands.validate(configuration: path, quiet: true) == 0, let (configuration, _) = NodeCommands.load(path) else { return 1 }
-    var refusals: [String] = StoredFormat.refusals(in: configuration.node.data)
-    if refusals.isEmpty, let refusal = StorageEncryption(folder: configuration.node.data).refusal(configuration.node.storage) {
-      refusals = [refusal]
-    }
+    let survey = StoreSurvey(of: configuration.node.data)
+    var refusals: [String] = survey.refusals
+    if refusals.isEmpty, let refusal = StorageEncryption(survey).refusal(configuration.node.storage) { refusals = [refusal] }
     if let refusal = KubernetesUpgrade.refusal(configuration) { refusals.append(refusal) }
     for refusal in refusals { NodeCommands.complain(refusal) }
     return refusals.isEmpty ? 0 : 1

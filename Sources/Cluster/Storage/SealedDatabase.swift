@@ -36,8 +36,10 @@ public final class SealedDatabase: Sendable {
 
     init(forms: [StorageKeys.Form], content: [UInt8]) { (self.forms, self.content) = (forms, content) }
 
-    init(_ store: Store, in database: RecordDatabase) throws(DiskFault) {
-      content = try database.record(store.markerKey) ?? []
+    init(_ store: Store, in database: RecordDatabase) throws(DiskFault) { try self.init(record: database.record(store.markerKey) ?? []) }
+
+    init(record: [UInt8]) throws(DiskFault) {
+      content = record
       guard content.first == Marker.sealedVersion else { return }
       let line: ArraySlice<UInt8> = content.dropFirst().prefix { $0 != Marker.lineEnd }
       let words: [Substring] = String(decoding: line, as: UTF8.self).split(separator: " ")
@@ -126,7 +128,7 @@ public final class SealedDatabase: Sendable {
 
   func compact() { database.rewriteAllFiles() }
 
-  /// Call it when the node stops. A start opens the database four times, and replays its log each time.
+  /// Call it when the node stops. A start opens the database twice, and replays its log each time.
   public func emptyLog() { database.emptyLog() }
 
   private func opened(_ value: [UInt8], of key: [UInt8]) throws(DiskFault) -> [UInt8] {

@@ -21,7 +21,7 @@ public enum StartCheck {
   private static let descriptorsPerWorker: Int = 6
 
   /// One error message for each reason not to start. Writes nothing.
-  public static func refusals(_ configuration: Configuration) -> [String] {
+  public static func refusals(_ configuration: Configuration, _ survey: StoreSurvey) -> [String] {
     let needed = descriptorsBase + configuration.node.workers * (descriptorsPerWorker + configuration.listeners.count)
     let limit = DescriptorBudget.processLimit
     guard limit >= needed else {
@@ -30,20 +30,21 @@ public enum StartCheck {
           + "Raise the hard limit (ulimit -n, or LimitNOFILE in systemd), or lower node.workers."
       ]
     }
-    return storeRefusals(in: configuration.node.data)
+    return storeRefusals(survey)
   }
 
   /// One error message for each store that cannot be read or is newer than this build.
-  public static func storeRefusals(in folder: String) -> [String] {
+  public static func storeRefusals(_ survey: StoreSurvey) -> [String] {
     // The disk cache stays off while its folder is unreadable, and keeps its files.
     let unreadable = StoredFormat.all.filter { $0.name != "cache" }.compactMap { store -> String? in
-      do throws(DataFile.Fault) { try check(folder + "/" + store.name) } catch { return error.refusal }
+      do throws(DataFile.Fault) { try check(store.name, survey) } catch { return error.refusal }
       return nil
     }
-    return unreadable.isEmpty ? StoredFormat.refusals(in: folder) : unreadable
+    return unreadable.isEmpty ? survey.refusals : unreadable
   }
 
-  private static func check(_ path: String) throws(DataFile.Fault) {
+  private static func check(_ store: String, _ survey: StoreSurvey) throws(DataFile.Fault) {
+    let path: String = survey.folder + "/" + store
     guard try DataFile.status(path) != nil, try checkReadable(path) else { return }
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else { throw DataFile.Fault("cannot list \(path)") }
     // Another process that uses the database may delete files meanwhile.
@@ -52,10 +53,8 @@ public enum StartCheck {
       guard let status = try DataFile.status(path + "/" + name), status.st_mode & S_IFMT != S_IFDIR else { continue }
       _ = try checkReadable(path + "/" + name)
     }
-    guard DiskFolder.hasDatabase(path), !path.hasSuffix("/metrics") else { return }
-    do throws(DiskFault) { _ = try RecordDatabase(folder: path, .readOnly) } catch {
-      if error.kind != .corrupt { throw DataFile.Fault("cannot read \(path): \(error.message)") }
-    }
+    guard store != StoredFormat.metrics.name, let fault = survey.faults[store], fault.kind != .corrupt else { return }
+    throw DataFile.Fault("cannot read \(path): \(fault.message)")
   }
 
   /// - Returns: whether `path` is a folder.

@@ -14,13 +14,15 @@ public struct StorageEncryption {
   /// The existing stores that hold secrets, each with the forms that its values have.
   public let stores: [(name: String, forms: [StorageKeys.Form])]
 
-  /// Writes nothing. A store that cannot be read is left out; it reports its damage when it is opened.
-  public init(folder: String) {
+  /// Writes nothing.
+  public init(folder: String) { self.init(StoreSurvey(of: folder, only: StorageEncryption.databases.map(\.name))) }
+
+  /// A store that cannot be read is left out; it reports its damage when it is opened.
+  public init(_ survey: StoreSurvey) {
+    let folder: String = survey.folder
     var stores: [(name: String, forms: [StorageKeys.Form])] = []
-    for store in StorageEncryption.databases where DiskFolder.hasDatabase(folder + "/" + store.name) {
-      guard let database = try? RecordDatabase(folder: folder + "/" + store.name, .readOnly),
-        let marker = try? SealedDatabase.Marker(store, in: database)
-      else { continue }
+    for store in StorageEncryption.databases {
+      guard let record = survey.markers[store.name], let marker = try? SealedDatabase.Marker(record: record) else { continue }
       stores.append((store.name, marker.forms))
     }
     if let file = try? StandaloneKeyFile(in: folder) { stores.append((StandaloneKeyFile.name, [file.form])) }
@@ -73,8 +75,8 @@ public struct StorageEncryption {
 extension StorageEncryption {
   /// Converts the data folder of a starting node. Call it after `StartCheck`.
   /// - Returns: why the node cannot start; nil if it can.
-  public static func prepare(_ node: Configuration.LocalNode, log: NodeLog) -> String? {
-    let encryption = StorageEncryption(folder: node.data)
+  public static func prepare(_ node: Configuration.LocalNode, _ survey: StoreSurvey, log: NodeLog) -> String? {
+    let encryption = StorageEncryption(survey)
     if let refusal = encryption.refusal(node.storage) { return refusal }
     let pending: [String] = encryption.pending(node.storage)
     if pending.isEmpty { return nil }

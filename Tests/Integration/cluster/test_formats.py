@@ -9,6 +9,7 @@ import unittest
 from support import release_fixture as fixtures
 from support.deployments import document
 from support.harness import ROOT, Gateway, Process, binary, free_port
+from support.serverless import command
 
 ROCKSDB = ctypes.CDLL(ctypes.util.find_library("rocksdb"))
 NEWER = 9
@@ -116,6 +117,18 @@ class Formats(unittest.TestCase):
                     self.assertEqual(process.wait(), 1)
                     self.assertIn(f"{data / name} has format version {NEWER}", process.output)
                     self.assertEqual(snapshot(data), before)
+
+    def test_a_backup_checks_only_the_stores_that_it_copies(self):
+        gateway = self.gateway_on_old_data(clustered=False)
+        data = gateway.folder / "var"
+        for name in ("events", "metrics", "cache"):
+            MAKE_NEWER[name](data / name)
+        done = command("backup", "first.zip", folder=gateway.folder)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        MAKE_NEWER["usage"](data / "usage")
+        done = command("backup", "second.zip", folder=gateway.folder)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"usage has format version {NEWER}", done.stderr)
 
     def test_stores_without_a_version_get_one_and_open_again(self):
         gateway = self.gateway_on_old_data()

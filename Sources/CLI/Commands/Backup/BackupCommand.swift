@@ -26,8 +26,9 @@ public enum BackupCommand {
       throw BackupError("the data folder \(data) does not exist; run this command on the machine of a node that has been started")
     }
     guard access(archive, F_OK) != 0 else { throw BackupError("\(archive) already exists; choose another name") }
-    if let refusal = StoredFormat.refusals(in: data).first { throw BackupError(refusal) }
-    let pending: [String] = StorageEncryption(folder: data).pending(configuration.node.storage)
+    let survey = StoreSurvey(of: data, only: BackupManifest.stores)
+    if let refusal = survey.refusals.first { throw BackupError(refusal) }
+    let pending: [String] = StorageEncryption(survey).pending(configuration.node.storage)
     guard pending.isEmpty || configuration.node.storage.form == .plain else {
       throw BackupError(
         "\(pending.joined(separator: ", ")) in \(data) would not be encrypted with the first of node.storage_keys; restart the node first")

@@ -72,7 +72,7 @@ public enum RestoreCommand {
       try PrivateFiles.createFolder(work)
       let manifest: BackupManifest = try BackupArchive.unpack(archive, into: work)
       for entry in manifest.entries where entry.isDatabase { try DatabaseDump.load(work + "/" + entry.path) }
-      guard StoredFormat.refusals(in: work).isEmpty else {
+      guard StoreSurvey(of: work).refusals.isEmpty else {
         throw BackupError("its stores are newer than this build; use Tidegate \(manifest.version) or newer")
       }
       return manifest

@@ -99,9 +99,10 @@ extension ServingProcess {
     guard let configuration = result.configuration else { return Attempt(faults: result.faults.map(\.description)) }
     if deployments == nil {
       // This is the first use of the data folder.
-      let refusals = StartCheck.refusals(configuration)
+      let survey = StoreSurvey(of: configuration.node.data)
+      let refusals = StartCheck.refusals(configuration, survey)
       guard refusals.isEmpty else { return Attempt(faults: refusals) }
-      if let refusal = StorageEncryption.prepare(configuration.node, log: log) { return Attempt(faults: [refusal]) }
+      if let refusal = StorageEncryption.prepare(configuration.node, survey, log: log) { return Attempt(faults: [refusal]) }
       MachineDefaults.mark(configuration)
       do throws(CompileFault) { state.controlPlane = try ControlPlaneNode(configuration, server: state, log: log) } catch {
         return Attempt(faults: error.faults)
