@@ -49,7 +49,7 @@ def read_until_end(wire):
         return wire.buffer
 
 
-class Malformed(GatewayTestCase):
+class MalformedCase(GatewayTestCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -68,15 +68,17 @@ class Malformed(GatewayTestCase):
     def of_stage(self, stage):
         return [v for v in self.cases if v.stage == stage]
 
+    def require_serving(self):
+        self.assertEqual(self.gateway.get("/after").status, 200)
+        self.assertEqual(self.gateway.serving_pid, self.serving, "the serving process died and was started again")
+
+
+class Malformed(MalformedCase):
     def require_untouched(self):
         """No upstream connection was opened, and the same process serves on."""
         with self.upstream.changed:
             self.assertEqual((self.upstream.seen, self.upstream.accepted, self.upstream.faults), ([], 0, []))
         self.require_serving()
-
-    def require_serving(self):
-        self.assertEqual(self.gateway.get("/after").status, 200)
-        self.assertEqual(self.gateway.serving_pid, self.serving, "the serving process died and was started again")
 
     def test_there_are_enough_of_them(self):
         self.assertGreaterEqual(len(self.cases), 320)
@@ -103,6 +105,18 @@ class Malformed(GatewayTestCase):
         self.upstream.start()
         self.upstream.clear()
 
+    def test_a_good_request_before_a_bad_one_is_answered(self):
+        wire = self.wire()
+        wire.send(head("GET", "/good") + b"GET /bad HTTP/1.1\r\nHost: a.test\r\nBad Name: x\r\n\r\n" + head("GET", "/smuggled"))
+        self.assertEqual(wire.read().status, 200)
+        self.assertEqual(wire.read().status, 400)
+        self.assertTrue(wire.ends())
+        self.assertEqual([r.target for r in self.upstream.seen], ["/good"])
+
+
+class MalformedBodies(MalformedCase):
+    """Has an upstream of its own, which may record an aborted request after the test has ended."""
+
     def test_a_bad_body_gets_its_status_and_is_complete_for_no_upstream(self):
         cases = self.of_stage("body")
         for cut in (lambda v: None, lambda v: v.raw.index(b"\r\n\r\n") + 4, lambda v: len(v.raw) - 1):
@@ -112,14 +126,6 @@ class Malformed(GatewayTestCase):
                 self.assertEqual([r for r in self.upstream.seen if r.target != "/p"], [])
                 self.assertEqual(self.upstream.faults, [])
         self.require_serving()
-
-    def test_a_good_request_before_a_bad_one_is_answered(self):
-        wire = self.wire()
-        wire.send(head("GET", "/good") + b"GET /bad HTTP/1.1\r\nHost: a.test\r\nBad Name: x\r\n\r\n" + head("GET", "/smuggled"))
-        self.assertEqual(wire.read().status, 200)
-        self.assertEqual(wire.read().status, 400)
-        self.assertTrue(wire.ends())
-        self.assertEqual([r.target for r in self.upstream.seen], ["/good"])
 
 
 class Wellformed(GatewayTestCase):
