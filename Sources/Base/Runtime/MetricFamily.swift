@@ -52,6 +52,20 @@ public struct HistogramLadder: Hashable, Sendable {
   public static let bytes = HistogramLadder(bounds: (4...15).map { 1 << UInt64($0 * 2) })
 }
 
+/// A histogram reduced to the buckets of a ladder. A scrape holds one for every series, and a latency snapshot would take 26 KiB.
+public struct HistogramBuckets: Hashable, Sendable {
+  /// How many values are at most each bound, followed by the total.
+  public let cumulative: [UInt64]
+  public let sum: UInt64
+
+  public init(_ snapshot: HistogramSnapshot, _ ladder: HistogramLadder) {
+    cumulative = snapshot.cumulative(ladder) + [snapshot.total]
+    sum = snapshot.sum
+  }
+
+  public var total: UInt64 { cumulative[cumulative.count - 1] }
+}
+
 /// What kind of value a family's series have.
 public enum MetricKind: Hashable, Sendable {
   case counter
@@ -65,7 +79,7 @@ public enum MetricValue: Hashable, Sendable {
   case gauge(Int64)
   /// Of a counter or a gauge whose unit is not a whole one: seconds.
   case real(Double)
-  case histogram(HistogramSnapshot)
+  case histogram(HistogramBuckets)
 }
 
 /// One of the values that a histogram has counted, and whose it was (OpenMetrics 1.0, "Exemplars").

@@ -115,10 +115,10 @@ public final class MetricRegistry: Sendable {
       return .gauge(workers.reduce(0) { $0 &+ $1.value(GaugeHandle(cell: cell)) })
     case .gauge(.max):
       return .gauge(workers.map { $0.value(GaugeHandle(cell: cell)) }.max() ?? 0)
-    case .histogram(let layout, _):
+    case .histogram(let layout, let ladder):
       var snapshot = nought ?? HistogramSnapshot(layout: layout)
       for cells in workers { cells.merge(HistogramHandle(cell: cell, layout: layout), into: &snapshot) }
-      return .histogram(snapshot)
+      return .histogram(HistogramBuckets(snapshot, ladder))
     }
   }
 

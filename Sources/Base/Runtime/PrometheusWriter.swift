@@ -69,19 +69,19 @@ public struct PrometheusWriter: Sendable {
     let (bucketName, sumName, countName) = (family.name + "_bucket{", family.name + "_sum", family.name + "_count")
     var start = PrometheusWriter(format)
     for series in family.series {
-      guard case .histogram(let snapshot) = series.value else { continue }
+      guard case .histogram(let buckets) = series.value else { continue }
       start.removeAll()
       start.put(bucketName)
       start.putLabels(series.labels)
-      for (bucket, count) in (snapshot.cumulative(ladder) + [snapshot.total]).enumerated() {
+      for (bucket, count) in buckets.cumulative.enumerated() {
         bytes += start.bytes
         bytes += ends[bucket]
         put(String(count))
         if !series.exemplars.isEmpty { put(exemplar(series, bucket, ladder)) }
         bytes.append(UInt8(ascii: "\n"))
       }
-      putSample(sumName, series.labels, scaled(snapshot.sum, ladder))
-      putSample(countName, series.labels, String(snapshot.total))
+      putSample(sumName, series.labels, scaled(buckets.sum, ladder))
+      putSample(countName, series.labels, String(buckets.total))
     }
   }
 

@@ -138,7 +138,7 @@ public final class FunctionTraffic: FunctionObserver {
         .counter($0.throttles)
       },
       family("tidegate_function_duration_seconds", .histogram(layout, .latency), "Time that an invocation ran, by function.") {
-        .histogram($0.durations)
+        .histogram(HistogramBuckets($0.durations, .latency))
       },
       family("tidegate_function_concurrent_executions", .gauge(.sum), "Invocations that are running, by function.") { .gauge($0.running) },
       family("tidegate_function_processes", .gauge(.sum), "Running processes, busy or idle, by function.") { .gauge($0.processes) },

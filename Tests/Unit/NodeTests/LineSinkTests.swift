@@ -191,7 +191,7 @@ struct TelemetryTextTests {
       MetricFamily(name: "a_total", help: "A.", kind: .counter, series: [MetricSeries(labels: ["x": "y"], value: .counter(3))]),
       MetricFamily(
         name: "b", help: "B.", kind: .histogram(HistogramLayout(), .latency),
-        series: [MetricSeries(labels: .none, value: .histogram(latencies))]),
+        series: [MetricSeries(labels: .none, value: .histogram(HistogramBuckets(latencies, .latency)))]),
     ]
     let message = MetricText.message(
       families, TelemetryResource(service: "edge", node: "a", version: "1"), since: WallTime(nanoseconds: 1), at: WallTime(nanoseconds: 2))
@@ -220,7 +220,7 @@ struct TelemetryTextTests {
     book.note(fixture.exchange, at: WallTime(nanoseconds: 2_500_000_000), 1)
     var latencies = HistogramSnapshot()
     latencies.record(1500)
-    var series = MetricSeries(labels: .none, value: .histogram(latencies))
+    var series = MetricSeries(labels: .none, value: .histogram(HistogramBuckets(latencies, .latency)))
     series.exemplars = book.latest
     let family = MetricFamily(name: "b_seconds", help: "B.", kind: .histogram(HistogramLayout(), .latency), series: [series])
     var (text, open) = (PrometheusWriter(), PrometheusWriter(.openMetrics))

@@ -28,7 +28,7 @@ struct MetricTests {
     var expected = HistogramSnapshot()
     expected.record(1500)
     expected.record(99)
-    #expect(families[3].series[0].value == .histogram(expected))
+    #expect(families[3].series[0].value == .histogram(HistogramBuckets(expected, .latency)))
     #expect(registry.snapshot(latency, workers) == expected && registry.total(requests, workers) == 42)
   }
 
@@ -220,8 +220,8 @@ struct PrometheusWriterTests {
     let family = MetricFamily(
       name: "h_seconds", help: "H.", kind: .histogram(layout, ladder),
       series: [
-        MetricSeries(labels: ["r": "x"], value: .histogram(snapshot)),
-        MetricSeries(labels: .none, value: .histogram(HistogramSnapshot())),
+        MetricSeries(labels: ["r": "x"], value: .histogram(HistogramBuckets(snapshot, ladder))),
+        MetricSeries(labels: .none, value: .histogram(HistogramBuckets(HistogramSnapshot(), ladder))),
       ])
     #expect(
       text([gauge, family]) == """

@@ -39,16 +39,16 @@ public enum MetricText {
     case .counter(let count): return [JSONMember("asInt", .string(String(count)))]
     case .gauge(let level): return [JSONMember("asInt", .string(String(level)))]
     case .real(let value): return [JSONMember("asDouble", JSONValue(value))]
-    case .histogram(let snapshot):
+    case .histogram(let buckets):
       guard case .histogram(_, let ladder) = kind else { return [] }
       let unit = Double(ladder.unitsPerExported)
       var (seen, counts) = (UInt64(0), [JSONValue]())
-      for count in snapshot.cumulative(ladder) + [snapshot.total] {
+      for count in buckets.cumulative {
         counts.append(.string(String(count - seen)))
         seen = count
       }
       return [
-        JSONMember("count", .string(String(snapshot.total))), JSONMember("sum", JSONValue(Double(snapshot.sum) / unit)),
+        JSONMember("count", .string(String(buckets.total))), JSONMember("sum", JSONValue(Double(buckets.sum) / unit)),
         JSONMember("bucketCounts", .array(counts)),
         JSONMember("explicitBounds", .array(ladder.bounds.map { JSONValue(Double($0) / unit) })),
       ]
