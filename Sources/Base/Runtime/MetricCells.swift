@@ -125,6 +125,11 @@ public struct MetricCells: @unchecked Sendable {
     }
   }
 
+  /// Returns whole pages of one block to the kernel. No series may use them. They read as zeros afterwards.
+  func release(_ cells: Range<Int>) {
+    _ = read(Int32(cells.lowerBound), count: cells.count) { madvise($0, cells.count * MemoryLayout<UInt64>.stride, MADV_DONTNEED) }
+  }
+
   /// The cells from `first` on, if their block exists yet. Cells of one metric lie in one block.
   private func read<Result>(_ first: Int32, count: Int, _ body: (Block) -> Result) -> Result? {
     let offset = Int(first)

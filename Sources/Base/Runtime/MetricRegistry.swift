@@ -188,6 +188,7 @@ private struct Table: Sendable {
   private var wide = Span(next: 0, end: 0)
   /// The first cells of removed series, by their number of cells.
   private var freed: [Int: [Int32]] = [:]
+  private var pages: MetricPages = MetricPages()
 
   init(limits: MetricLimits) { self.limits = limits }
 
@@ -212,6 +213,7 @@ private struct Table: Sendable {
     }
     families[index].cells[labels] = cell
     families[index].series.append(Series(labels: labels, cell: cell))
+    pages.occupy(cell, count: Table.cellCount(of: kind))
     seriesCount += 1
     return cell
   }
@@ -221,6 +223,10 @@ private struct Table: Sendable {
       let count: Int = Table.cellCount(of: families[index].kind)
       for series in families[index].series where cells.contains(series.cell) {
         for worker in workers { worker.clear(series.cell, count: count) }
+        // The next series would write to other buckets, so reused histograms would come to occupy all their pages on every worker.
+        if let unused = pages.vacate(series.cell, count: count) {
+          for worker in workers { worker.release(unused) }
+        }
         freed[count, default: []].append(series.cell)
         families[index].cells[series.labels] = nil
         seriesCount -= 1

@@ -85,6 +85,30 @@ struct MetricTests {
     #expect(registry.total(kept, [cells]) == 20)
   }
 
+  @Test("returning the pages of removed series leaves every other series its counts", arguments: 0..<8 as Range<UInt64>)
+  func neighbours(seed: UInt64) throws {
+    let registry = MetricRegistry()
+    let cells = MetricCells()
+    defer { cells.deallocate() }
+    let layouts = [HistogramLayout(), HistogramLayout(highest: 1 << 40, significantDigits: 1), HistogramLayout(highest: 31)]
+    var random = SeededRandom(seed: seed)
+    var live: [(counter: CounterHandle, histogram: HistogramHandle)] = []
+    for round in 0..<300 {
+      let kind = layouts.indices.randomElement(using: &random)!
+      let counter = try registry.counter("c", help: "C.", labels: ["n": "\(round)"])
+      let histogram = try registry.histogram("h\(kind)", help: "H.", labels: ["n": "\(round)"], layout: layouts[kind])
+      cells.add(counter)
+      for value: UInt64 in [0, 20, 1 << 50] { cells.record(histogram, value) }
+      live.append((counter, histogram))
+      guard round % 30 == 29 else { continue }
+      live.shuffle(using: &random)
+      let removed = live.suffix(live.count * 2 / 3)
+      live.removeLast(removed.count)
+      registry.remove(counters: removed.map(\.counter), histograms: removed.map(\.histogram), from: [cells])
+      #expect(live.allSatisfy { registry.total($0.counter, [cells]) == 1 && registry.snapshot($0.histogram, [cells]).total == 3 })
+    }
+  }
+
   @Test("a full registry says so, and discarding handles count into nothing that is reported")
   func full() throws {
     let registry = MetricRegistry(limits: MetricLimits(cellsMax: 65_536, seriesMax: 12))
