@@ -58,6 +58,7 @@ final class QuotaStore: @unchecked Sendable {
     }
     syncing.sync {}
     try? last?.sync()
+    last?.emptyLog()
   }
 
   /// Why counts would not survive a restart; nil if they would.
@@ -137,13 +138,13 @@ final class QuotaStore: @unchecked Sendable {
     do {
       try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     } catch { throw DiskFault(.io, "\(folder) cannot be made: \(error.localizedDescription)") }
-    do throws(DiskFault) { database = try RecordDatabase(folder: folder, .strict, bufferBytes: 1 << 20) } catch {
+    do throws(DiskFault) { database = try RecordDatabase(folder: folder, .strict, bufferBytes: 1 << 20, detectsLoss: true) } catch {
       guard error.kind == .corrupt else { throw error }
       let path = try DiskFolder.setAside(folder)
       log.error(
         "the stored quota usage is unreadable and was set aside; recovering it from other nodes",
         ["folder": .string(path), "reason": .string(error.description)])
-      database = try RecordDatabase(folder: folder, bufferBytes: 1 << 20)
+      database = try RecordDatabase(folder: folder, bufferBytes: 1 << 20, detectsLoss: true)
     }
     return database
   }

@@ -17,6 +17,9 @@ public final class RecordDatabase: @unchecked Sendable {
   private let writing: OpaquePointer
   private let writingSoon: OpaquePointer
   private let database: OpaquePointer
+  private let mark: SyncMark?
+  /// Set if a database that is opened for reading lacks writes that were synced. What remains of it can be read.
+  public let loss: DiskFault?
 
   public enum Opening: Sendable {
     /// With what its log holds before any damage.
@@ -49,7 +52,15 @@ public final class RecordDatabase: @unchecked Sendable {
   /// Opens the database of a folder, or makes one.
   /// - Parameter hasLargeValues: puts large values into files of their own, which compactions delete but never copy.
   /// - Parameter bufferBytes: how much is written before it moves from memory and the write-ahead log into a table file.
-  public init(folder: String, _ opening: Opening = .lenient, hasLargeValues: Bool = false, bufferBytes: Int = 8 << 20) throws(DiskFault) {
+  /// - Parameter detectsLoss: maintains a `SyncMark`, and refuses to open for writing if the database is behind it.
+  public init(
+    folder: String, _ opening: Opening = .lenient, hasLargeValues: Bool = false, bufferBytes: Int = 8 << 20, detectsLoss: Bool = false
+  ) throws(DiskFault) {
+    let isMarked: Bool = detectsLoss && opening != .readOnly
+    try RecordDatabase.requireCurrentFile(in: folder)
+    if isMarked { try RecordDatabase.requireSyncedWrites(in: folder) }
+    // Read first, because another process may advance it.
+    let synced: SyncMark.Position? = opening == .readOnly ? SyncMark.read(folder: folder) : nil
     let options = rocksdb_options_create()!
     let reading = rocksdb_readoptions_create()!
     let (writing, writingSoon) = (rocksdb_writeoptions_create()!, rocksdb_writeoptions_create()!)
@@ -93,6 +104,10 @@ public final class RecordDatabase: @unchecked Sendable {
       throw error
     }
     (self.options, self.reading, self.writing, self.writingSoon) = (options, reading, writing, writingSoon)
+    let position = SyncMark.Position(of: database)
+    loss = synced.map(position.reaches) == false ? RecordDatabase.lossFault : nil
+    mark = isMarked ? SyncMark(folder: folder) : nil
+    mark?.advance(to: position)
   }
 
   deinit {
@@ -184,10 +199,13 @@ public final class RecordDatabase: @unchecked Sendable {
       switch operation {
       case .put(let key, let value): rocksdb_writebatch_put(batch, key, key.count, value, value.count)
       case .delete(let key): rocksdb_writebatch_delete(batch, key, key.count)
+      // RocksDB gives an empty range a sequence number but stores nothing, which would put the mark ahead of the database.
+      case .deleteRange(let start, let end) where start == end: continue
       case .deleteRange(let start, let end): rocksdb_writebatch_delete_range(batch, start, start.count, end, end.count)
       }
     }
-    try RecordDatabase.check { rocksdb_write(database, isSynced ? writing : writingSoon, batch, $0) }
+    guard isSynced else { return try RecordDatabase.check { rocksdb_write(database, writingSoon, batch, $0) } }
+    try syncing(writes: Int(rocksdb_writebatch_count(batch))) { rocksdb_write(database, writing, batch, $0) }
   }
 
   /// Writes all files anew without what was removed.
@@ -203,14 +221,22 @@ public final class RecordDatabase: @unchecked Sendable {
   }
 
   /// Moves the write-ahead log into a table file, so that the next opening need not replay it. If that fails, the log stays.
-  func emptyLog() {
+  public func emptyLog() {
     let options = rocksdb_flushoptions_create()
     defer { rocksdb_flushoptions_destroy(options) }
-    try? RecordDatabase.check { rocksdb_flush(database, options, $0) }
+    try? syncing { rocksdb_flush(database, options, $0) }
   }
 
   /// Brings all that was written to the device; others may write meanwhile.
-  public func sync() throws(DiskFault) { try RecordDatabase.check { rocksdb_flush_wal(database, 1, $0) } }
+  public func sync() throws(DiskFault) { try syncing { rocksdb_flush_wal(database, 1, $0) } }
+
+  /// Runs a call that brings all earlier writes and `writes` new ones to the device, and advances the mark.
+  private func syncing(writes: Int = 0, _ call: (UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>) -> Void) throws(DiskFault) {
+    // Other threads may add writes meanwhile that the call does not cover.
+    let sequence: UInt64 = rocksdb_get_latest_sequence_number(database) + UInt64(writes)
+    try RecordDatabase.check(call)
+    mark?.advance(to: SyncMark.Position(sequence: sequence, oldestLog: SyncMark.Position(of: database).oldestLog))
+  }
 
   /// Calls RocksDB and makes the message it leaves, if any, a fault.
   @discardableResult

@@ -50,6 +50,20 @@ public final class ReplicaDatabase: RecordDisk, @unchecked Sendable {
     do { try makeWritable() } catch { if database == nil { throw error } }
   }
 
+  /// Opens the database of a stopped node, if there is one, and refuses writes.
+  public init(reading store: SealedDatabase.Store, data: String, keys: StorageKeys) throws(DiskFault) {
+    self.store = store
+    self.data = data
+    self.keys = keys
+    folder = data + "/" + store.name
+    refusal = (DiskFault(.io, "it is open for reading only"), .zero)
+    isClosed = true
+    if RecordDatabase.exists(in: folder) { database = try SealedDatabase(store, folder: folder, keys: keys, readOnly: true) }
+  }
+
+  /// Whether the files of the open database have been deleted.
+  public var hasVanished: Bool { access.sync { database != nil } && !DiskFolder.hasDatabase(folder) }
+
   /// Makes the node found a cluster with the restored records in `data` when it starts.
   public static func markRestored(data: String, keys: StorageKeys, pausesTriggers: Bool) throws {
     let disk: ReplicaDatabase = try ReplicaDatabase(.controlPlane, data: data, keys: keys)
@@ -70,7 +84,7 @@ public final class ReplicaDatabase: RecordDisk, @unchecked Sendable {
   public func view() -> any StorageView {
     access.sync {
       guard let snapshot = database?.snapshot() else {
-        return View(self, refusal.flatMap { DiskFolder.hasDatabase(folder) ? .failure($0.fault) : nil } ?? .success(nil))
+        return View(self, refusal.flatMap { RecordDatabase.exists(in: folder) ? .failure($0.fault) : nil } ?? .success(nil))
       }
       let id: Int = snapshots.withLock { snapshots in
         snapshots.last += 1
@@ -105,7 +119,7 @@ public final class ReplicaDatabase: RecordDisk, @unchecked Sendable {
     }
   }
 
-  public func makeWritable() throws { if DiskFolder.hasDatabase(folder) { try open() } }
+  public func makeWritable() throws { if RecordDatabase.exists(in: folder) { try open() } }
 
   /// Also returns the memory that transfers have freed, which malloc would keep.
   public func compact() {

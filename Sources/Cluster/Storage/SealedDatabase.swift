@@ -69,7 +69,8 @@ public final class SealedDatabase: Sendable {
   /// Opens the database or creates it. `DatabaseConversion` must have brought an existing one into the form of `keys`.
   public init(_ store: Store, folder: String, keys: StorageKeys, readOnly: Bool = false) throws(DiskFault) {
     let database = try RecordDatabase(
-      folder: folder, readOnly ? .readOnly : store.opening, hasLargeValues: store.hasLargeValues, bufferBytes: store.bufferBytes)
+      folder: folder, readOnly ? .readOnly : store.opening, hasLargeValues: store.hasLargeValues, bufferBytes: store.bufferBytes,
+      detectsLoss: true)
     if try Marker(store, in: database).forms != [keys.form] {
       guard try database.keys().isEmpty else { throw DiskFault(.io, "it does not match node.storage_keys; restart the node") }
       if !readOnly { try Marker(forms: [keys.form], content: []).write(to: database, of: store) }

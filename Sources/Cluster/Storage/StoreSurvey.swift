@@ -39,9 +39,10 @@ public struct StoreSurvey {
 
   private mutating func readMarker(of name: String, _ read: (RecordDatabase) throws -> [UInt8]) {
     let path: String = folder + "/" + name
-    guard DiskFolder.hasDatabase(path) else { return }
+    guard RecordDatabase.exists(in: path) else { return }
     do throws(DiskFault) {
       let database = try RecordDatabase(folder: path, .readOnly)
+      if let loss = database.loss { throw loss }
       markers[name] = try? read(database)
     } catch { faults[name] = error }
   }

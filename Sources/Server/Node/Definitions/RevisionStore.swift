@@ -40,7 +40,7 @@ final class RevisionStore: Sendable {
 
   /// What an earlier life of the node has kept.
   func read() -> DeploymentLedger {
-    guard DiskFolder.hasDatabase(folder) else { return DeploymentLedger() }
+    guard RecordDatabase.exists(in: folder) else { return DeploymentLedger() }
     return state.withLock { state in
       guard let database = openForReading(&state) else { return DeploymentLedger() }
       do throws(DiskFault) {
