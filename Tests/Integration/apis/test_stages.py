@@ -319,6 +319,20 @@ class AccessLogs(unittest.TestCase):
         self.assertEqual(prod["urls"][-2:], ["pets.test/v1", "pets.test/any/prod"])
         self.assertEqual(counted, {("dev", ""), ("dev", "GET /food"), ("prod", ""), ("prod", "GET /food"), ("prod", "GET /pets/{id}")})
 
+    def test_routes_beyond_the_limit_of_metrics_are_counted_in_their_stage_with_a_warning(self):
+        routes = {f"GET /r{number}": {"mock": 200} for number in range(1_100)}
+        with Gateway(configuration(upstreams={}, routes=routes)) as gateway:
+            with gateway.wire() as wire:
+                for number in range(1_100):
+                    wire.request("GET", f"/r{number}")
+
+            def counts():
+                return {dict(labels)["route"]: value for (name, labels), value in gateway.metrics().items()
+                        if name == "tidegate_api_requests_total"}
+            wait_until(lambda: sum(counts().values()) == 1_100, "all requests are counted")
+            self.assertGreater(counts()[""], 0)
+            self.assertEqual(gateway.process.output.count("too many routes for separate metrics"), 1)
+
     def test_a_stage_writes_down_how_it_carries_requests_out(self):
         upstream = self.enterContext(Upstream())
         upstream.on("/pets/2", lambda x: x.respond(404, body=b"none"))

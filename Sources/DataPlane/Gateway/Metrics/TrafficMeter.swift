@@ -44,7 +44,9 @@ public struct TrafficMeter: Sendable {
       try registry.histogram(name, help: help, labels: MetricLabels(labels), layout: TrafficMeter.latencyLayout, ladder: .latency)
     }
     // In a row, so that a request's counts lie side by side.
-    requests = try counter("tidegate_api_requests_total", "Requests, by API, stage and route. The route is empty if none matched.")
+    requests = try counter(
+      "tidegate_api_requests_total",
+      "Requests, by API, stage and route. The route is empty if none matched, or if the route has no metrics of its own.")
     let errors = "Requests with an error response, by API, stage and route."
     clientErrors = try counter("tidegate_api_errors_total", errors, (name: "class", value: "4xx"))
     serverErrors = try counter("tidegate_api_errors_total", errors, (name: "class", value: "5xx"))
@@ -111,8 +113,12 @@ public final class TrafficMeters: Sendable {
   private let isDetailed: Bool
   /// By series without its kind: an API that has become of another kind goes on in the same cells, which are known by names alone.
   private let table: Locked<[TrafficSeries: Entry]> = Locked([:])
+  private let onFull: @Sendable (TrafficSeries) -> Void
+  private let wasFull: Locked<Bool> = Locked(false)
 
-  public init(_ registry: MetricRegistry, isDetailed: Bool = true) {
+  /// - Parameter onFull: called once, with the first series that does not fit into the registry.
+  public init(_ registry: MetricRegistry, isDetailed: Bool = true, onFull: @escaping @Sendable (TrafficSeries) -> Void) {
+    self.onFull = onFull
     self.registry = registry
     self.isDetailed = isDetailed
   }
@@ -155,6 +161,7 @@ public final class TrafficMeters: Sendable {
       return claim
     }
     if let made { return made }
+    if !wasFull.withLock({ exchange(&$0, with: true) }) { onFull(series) }
     return series.operation == nil ? MeterClaim(.discard) : meter(TrafficSeries(kind: series.kind, api: series.api, stage: series.stage))
   }
 }

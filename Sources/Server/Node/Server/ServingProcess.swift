@@ -204,7 +204,7 @@ final class ServingProcess {
     control.start()
     for worker in workers { cache.attach(worker.worker) }
     for worker in workers { worker.start() }
-    meters = TrafficMeters(registry, isDetailed: configuration.metrics.isByRoute)
+    meters = TrafficMeters(registry, isDetailed: configuration.metrics.isByRoute, log: log)
     traffic = TrafficRecorder(
       registry, meters, cells: workers.map { $0.worker.cells }, cache: cache, node: configuration.node.name, data: configuration.node.data,
       kept: TrafficRecorder.Kept(configuration.metrics), log: log)
