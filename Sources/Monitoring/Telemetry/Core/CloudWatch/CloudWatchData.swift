@@ -155,7 +155,13 @@ extension CloudWatchQuestion.Data {
       let period = expression.names.lazy.compactMap { periods[$0] }.first ?? search?.period ?? result.period ?? usualPeriod
       let (from, end) = self.minutes(of: period)
       (periods[result.id], known.period, known.times) = (period, result.period, Array(stride(from: from, to: end, by: Int(period))))
-      switch try known.value(expression) {
+      let operand: MetricOperand
+      do throws(AWSFault) { operand = try known.value(expression) } catch {
+        var fault: AWSFault = error
+        fault.message = "Error in expression '\(Shown.text(result.id))': " + error.message
+        throw fault
+      }
+      switch operand {
       case .points(let found): known.reckoned[result.id] = found
       // A number holds at all times.
       case .number(let value): known.reckoned[result.id] = MetricArithmetic.points(try known.value(.function(.series, [.number(value)])))
