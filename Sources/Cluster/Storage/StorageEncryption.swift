@@ -50,6 +50,12 @@ public struct StorageEncryption {
     missingKeys(in: keys).map { "\(folder) is \($0). The data folder was not changed. Add the missing key to node.storage_keys." }
   }
 
+  /// Nil if `secret-key` is intact, missing or encrypted with another storage key.
+  public static func keyFileDamage(in folder: String, _ keys: StorageKeys) -> String? {
+    guard let file = try? StandaloneKeyFile(in: folder), keys.canRead(file.form), (try? file.keyText(keys)) == nil else { return nil }
+    return "\(StandaloneKeyFile.name) is damaged"
+  }
+
   /// Brings all stores into the form in which `keys` writes. No store may be open, and `refusal` must be nil.
   public func convert(to keys: StorageKeys) throws(DataFile.Fault) {
     let pending: [String] = pending(keys)

@@ -19,7 +19,7 @@ struct KeyStore {
   private let snapshotPath: String
   private let journalPath: String
   /// Whether the files are as this process has read or written them, and include a snapshot.
-  private var canAppend: Bool = false
+  private(set) var canAppend: Bool = false
   /// The result of `fingerprint` after this process last used the files.
   private var lastFingerprint: [Int] = []
   private var snapshotBytes: Int = 0
@@ -60,6 +60,14 @@ struct KeyStore {
     }
     wasDamaged = true
     return []
+  }
+
+  /// Which of the files is unusable. Unlike `load`, it leaves them in place.
+  func damage() -> String? {
+    guard let (snapshot, journal) = try? readFiles() else { return nil }
+    if KeyJournal.decode(snapshot ?? []) == nil { return "api-keys is damaged" }
+    if KeyJournal.replay(journal ?? []) == nil { return "api-keys.journal is damaged" }
+    return snapshot == nil && journal != nil ? "api-keys is missing, although api-keys.journal exists" : nil
   }
 
   /// The stored entries if another process has changed the files; otherwise none. The next write then replaces both files.

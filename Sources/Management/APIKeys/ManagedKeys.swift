@@ -171,6 +171,18 @@ public final class ManagedKeys: @unchecked Sendable {
   /// Call it on `queue`. A read error shows in the next `flush`.
   public func catchUp() { adopt((try? store.readForeignChanges()) ?? []) }
 
+  /// Writes all keys again if something else has changed or deleted their files. Call it on `queue`.
+  /// - Returns: why that failed.
+  public func repairFiles() -> String? {
+    catchUp()
+    if store.canAppend || state.withLock({ $0.isClosed || $0.book.entries.isEmpty }) { return nil }
+    do throws(DataFile.Fault) { try store.store([], adopt: adopt, all: allEntries) } catch { return error.description }
+    return nil
+  }
+
+  /// Which of the key files in a data folder is unusable; nil if none.
+  public static func damage(in data: String) -> String? { KeyStore(data: data).damage() }
+
   private func adopt(_ entries: [RegisterEntry]) { take(entries, areStored: true) { $0.overrides($1) } }
 
   private func compactLater() {

@@ -26,7 +26,7 @@ enum BackupArchive {
     if isFilled && zip_close(archive) == 0 { return }
     let reason = String(cString: zip_strerror(archive))
     zip_discard(archive)
-    throw BackupError("cannot write the archive: \(reason)")
+    throw BackupError("cannot write the archive in \(PrivateFiles.parent(of: path)): \(reason)")
   }
 
   /// Unpacks an archive into an empty folder, and verifies every entry against the manifest.

@@ -31,18 +31,37 @@ struct BackupAssessment {
   private(set) var state: State = .current
   private let time: String = Date().ISO8601Format()
   private var details: [String] = []
+  private let isNodeRunning: Bool
+  private let node: Configuration.LocalNode
 
   /// A running node first catches up with its cluster and writes what it has in memory.
   init(_ configuration: Configuration) throws {
     let client: AdminClient = AdminClient(configuration, timeoutSeconds: 60)
     let response: Result<AdminClient.Answer, any Error> = Result { try client.post("/backup/prepare") }
     let answer: AdminClient.Answer? = try? response.get()
+    isNodeRunning = answer != nil
+    node = configuration.node
     if let preparation = BackupAssessment.decode(Preparation.self, answer) {
       adopt(preparation)
     } else if configuration.cluster != nil {
       state = try BackupAssessment.state(withoutConfirmation: response, configuration)
     }
     if let events = BackupAssessment.omittedEvents(answer == nil ? nil : client, data: configuration.node.data) { details.append(events) }
+  }
+
+  /// Takes the copied stores into account.
+  /// - Returns: what is damaged or missing in the data folder; nil if nothing is.
+  mutating func inspect(_ snapshot: DataSnapshot, isEmpty: Bool) -> String? {
+    var findings: [String] = snapshot.damage + DataInspection(folder: snapshot.target, keys: node.storage).damagedFiles
+    // A running node has reported its missing uploads itself.
+    if !isNodeRunning, let missing = DataInspection(folder: node.data, keys: node.storage).missingUploads { findings.append(missing) }
+    if case .current = state, isEmpty, !isNodeRunning {
+      state = .unconfirmed(reason: "\(node.data) has no stored state; check that node.data names the node's folder")
+    }
+    guard !findings.isEmpty else { return nil }
+    let reason: String = findings.joined(separator: "; ")
+    if case .stale(let earlier) = state { state = .stale(reason: earlier + "; " + reason) } else { state = .stale(reason: reason) }
+    return reason
   }
 
   /// Sentences for the operator, now and at a restore.

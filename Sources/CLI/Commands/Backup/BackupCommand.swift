@@ -18,7 +18,17 @@ public enum BackupCommand {
     } catch { return NodeCommands.fail("no backup was written: \(message(of: error))") }
   }
 
-  static func message(of error: any Error) -> String { error is CocoaError ? error.localizedDescription : "\(error)" }
+  /// Without a full stop at its end.
+  static func message(of error: any Error) -> String {
+    guard let fileError = error as? CocoaError else { return "\(error)" }
+    let code: Int32? = (fileError.underlying as? POSIXError)?.code.rawValue
+    return code.map { String(cString: strerror($0)) } ?? fileError.localizedDescription.trimmingCharacters(in: ["."])
+  }
+
+  /// Foundation's errors name no path, so this puts `action` before them.
+  static func naming<Result>(_ action: String, _ body: () throws -> Result) throws -> Result {
+    do { return try body() } catch let error as CocoaError { throw BackupError("\(action): \(message(of: error))") }
+  }
 
   private static func write(_ configuration: Configuration, to archive: String, allowsStale: Bool) throws -> BackupManifest {
     let data: String = configuration.node.data
@@ -28,12 +38,16 @@ public enum BackupCommand {
     guard access(archive, F_OK) != 0 else { throw BackupError("\(archive) already exists; choose another name") }
     let survey = StoreSurvey(of: data, only: BackupManifest.stores)
     if let refusal = survey.refusals.first { throw BackupError(refusal) }
-    let pending: [String] = StorageEncryption(survey).pending(configuration.node.storage)
+    let encryption = StorageEncryption(survey)
+    if configuration.node.storage.form != .plain, let reason = encryption.missingKeys(in: configuration.node.storage) {
+      throw BackupError("\(data) is \(reason); add the missing key to node.storage_keys")
+    }
+    let pending: [String] = encryption.pending(configuration.node.storage)
     guard pending.isEmpty || configuration.node.storage.form == .plain else {
       throw BackupError(
         "\(pending.joined(separator: ", ")) in \(data) would not be encrypted with the first of node.storage_keys; restart the node first")
     }
-    let assessment: BackupAssessment = try BackupAssessment(configuration)
+    var assessment: BackupAssessment = try BackupAssessment(configuration)
     if case .stale(let reason) = assessment.state, !allowsStale {
       throw BackupError(
         "this node is cut off or behind: \(reason)\nRun the command on another node, or pass --allow-stale to back up what this one has.")
@@ -42,12 +56,16 @@ public enum BackupCommand {
     guard mkdir(work, 0o700) == 0 else { throw DataFile.Fault(cannot: "create", archive) }
     defer { try? FileManager.default.removeItem(atPath: work) }
     try PrivateFiles.createFolder(work + "/data")
-    let snapshot = DataSnapshot(source: data, target: work + "/data", keys: configuration.node.storage)
-    let manifest = BackupManifest(
-      node: configuration.node.name, time: Date().ISO8601Format(), entries: try snapshot.take(),
-      notes: assessment.notes)
+    var snapshot = DataSnapshot(source: data, target: work + "/data", keys: configuration.node.storage)
+    let time: String = Date().ISO8601Format()
+    let entries: [BackupManifest.Entry] = try naming("cannot copy \(data) for \(archive)") { try snapshot.take() }
+    if let damage = assessment.inspect(snapshot, isEmpty: entries.isEmpty), !allowsStale {
+      throw BackupError(
+        "in \(data), \(damage)\nRun the command on another node, restore a backup, or pass --allow-stale to back up what this one has.")
+    }
+    let manifest = BackupManifest(node: configuration.node.name, time: time, entries: entries, notes: assessment.notes)
     let packed: String = work + "/archive.zip"
-    try BackupArchive.write(manifest, from: work + "/data", to: packed)
+    try naming("cannot write \(archive)") { try BackupArchive.write(manifest, from: work + "/data", to: packed) }
     try CodeFile.sync(packed)
     guard chmod(packed, 0o600) == 0, rename(packed, archive) == 0 else { throw DataFile.Fault(cannot: "create", archive) }
     try CodeFile.sync(PrivateFiles.parent(of: archive))

@@ -6,6 +6,7 @@ import Cache
 import Config
 import Foundation
 import Functions
+import Storage
 
 struct DataSnapshot {
   private static let attemptsMax: Int = 50
@@ -16,20 +17,30 @@ struct DataSnapshot {
   let source: String
   let target: String
   let keys: StorageKeys
+  /// The databases that lack changes, and the function code that does not match its name.
+  private(set) var damage: [String] = []
 
-  func take() throws -> [BackupManifest.Entry] {
+  init(source: String, target: String, keys: StorageKeys) {
+    self.source = source
+    self.target = target
+    self.keys = keys
+  }
+
+  mutating func take() throws -> [BackupManifest.Entry] {
     let stores: [String] = BackupManifest.stores.filter { $0 != BackupManifest.codeFolder }
     var failure: any Error = BackupError("the stores in \(source) changed during each of \(DataSnapshot.attemptsMax) attempts; try again")
     for _ in 0..<DataSnapshot.attemptsMax {
       // Function code is immutable and may be large, so it is copied outside the interval that must be free of changes.
       try copyCode()
+      damage = []
       let before: [String: UInt] = inodes(of: stores)
       let copied = Result { try stores.flatMap { try copy($0) } }
       if inodes(of: stores) == before {
         // A deployment's code is stored before the deployment is.
         try copyCode()
-        let code: [(String, Bool)] = files(BackupManifest.codeFolder, in: target).map { ($0, false) }
-        return try (copied.get() + code).map { try entry($0, isDatabase: $1) }
+        let code: [BackupManifest.Entry] = try files(BackupManifest.codeFolder, in: target).map { try entry($0, isDatabase: false) }
+        damage += code.filter(DataSnapshot.hasOtherDigest).map { "\($0.path) is damaged" }
+        return try copied.get().map { try entry($0, isDatabase: $1) } + code
       }
       if case .failure(let error) = copied { failure = error }
       for store in stores { try? FileManager.default.removeItem(atPath: target + "/" + store) }
@@ -38,15 +49,24 @@ struct DataSnapshot {
     throw failure
   }
 
+  private static func hasOtherDigest(_ code: BackupManifest.Entry) -> Bool {
+    let name: String = URL(fileURLWithPath: code.path).deletingPathExtension().lastPathComponent
+    return name.count == code.sha256.count && name != code.sha256
+  }
+
   /// - Returns: the copied paths, each with whether it is a database.
-  private func copy(_ path: String) throws -> [(String, Bool)] {
+  private mutating func copy(_ path: String) throws -> [(String, Bool)] {
     guard let status = try DataFile.status(source + "/" + path) else { return [] }
     if status.st_mode & S_IFMT != S_IFDIR {
       try copyFile(path)
       return [(path, false)]
     }
-    if DiskFolder.hasDatabase(source + "/" + path) {
-      try DatabaseDump.write(source + "/" + path, to: target + "/" + path, keys: keys)
+    if RecordDatabase.exists(in: source + "/" + path) {
+      do {
+        if let loss = try DatabaseDump.write(source + "/" + path, to: target + "/" + path, keys: keys) {
+          damage.append("\(path) is damaged: \(loss.message)")
+        }
+      } catch let fault as DiskFault { throw BackupError("cannot read \(source)/\(path): \(fault.message)") }
       return [(path, true)]
     }
     return try FileManager.default.contentsOfDirectory(atPath: source + "/" + path).sorted().filter { $0 != "lost+found" }

@@ -1,4 +1,5 @@
 // A database's records as one file: each key and value follows its length, a little-endian 32-bit number.
+import Cache
 import Config
 import Foundation
 import Storage
@@ -7,7 +8,8 @@ enum DatabaseDump {
   private static let batchBytes: Int = 4 << 20
 
   /// The database may be open in a running node. Applied log entries are left out, because a restored node has no peer that needs them.
-  static func write(_ folder: String, to path: String, keys: StorageKeys) throws {
+  /// - Returns: the loss if the database lacks changes that it had stored.
+  static func write(_ folder: String, to path: String, keys: StorageKeys) throws -> DiskFault? {
     let database = try RecordDatabase(folder: folder, .readOnly)
     let hasLog: Bool = folder.hasSuffix("/" + SealedDatabase.Store.controlPlane.name)
     let trail = hasLog ? SealedDatabase.logTrail(in: database, keys: keys) : nil
@@ -21,6 +23,7 @@ enum DatabaseDump {
       pending = []
     }
     try file.write(contentsOf: pending)
+    return database.loss
   }
 
   /// Replaces the dump at `path` with a database.

@@ -2,6 +2,7 @@
 import Config
 import Foundation
 import Functions
+import Node
 import Runtime
 import Storage
 
@@ -69,12 +70,18 @@ public enum RestoreCommand {
 
   private static func unpack(_ archive: String, into work: String) throws -> BackupManifest {
     do {
-      try PrivateFiles.createFolder(work)
-      let manifest: BackupManifest = try BackupArchive.unpack(archive, into: work)
+      var manifest: BackupManifest = try BackupCommand.naming("cannot write to \(PrivateFiles.parent(of: work))") {
+        try PrivateFiles.createFolder(work)
+        return try BackupArchive.unpack(archive, into: work)
+      }
       for entry in manifest.entries where entry.isDatabase { try DatabaseDump.load(work + "/" + entry.path) }
       guard StoreSurvey(of: work).refusals.isEmpty else {
         throw BackupError("its stores are newer than this build; use Tidegate \(manifest.version) or newer")
       }
+      // Releases up to 0.3.0 backed up damaged files without a note.
+      let notes: [String] = manifest.notes ?? []
+      let damage: [String] = DataInspection(folder: work, keys: StorageKeys()).damagedFiles.filter { !notes.joined().contains($0) }
+      manifest.notes = notes + damage.map { "Warning: in the backup, \($0)." }
       return manifest
     } catch {
       throw BackupError("cannot restore from \(archive): \(BackupCommand.message(of: error)). Nothing was changed.")

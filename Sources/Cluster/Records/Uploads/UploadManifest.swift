@@ -70,6 +70,11 @@ public struct UploadManifest: Equatable, Sendable {
     return found
   }
 
+  /// How many complete uploads a stopped node lacks.
+  public static func missingCount(records: any RecordDisk, uploads: any RecordDisk) throws -> Int {
+    try UploadInventory(uploads, LocalRecords(records)).missingCount
+  }
+
   /// The keys of the records that refer to one of the uploads.
   static func users(of digests: [SHA256Digest], prefix: String = "", in records: LocalRecords) -> [String] {
     guard !digests.isEmpty else { return [] }

@@ -28,7 +28,7 @@ final class ControlPlaneNode: Sendable {
   let deploymentRetries: Locked<DeploymentRetries?> = Locked(nil)
   private let retries: Locked<UnpackRetries?> = Locked(nil)
   let link: ControlPlaneLink
-  private let disks: [ReplicaDatabase]
+  let disks: [ReplicaDatabase]
   private let collector: BlobCollector
 
   init(_ configuration: Configuration, server: ServerState, log: NodeLog) throws(CompileFault) {

@@ -12,6 +12,7 @@ import Proxy
 import RateLimits
 import Records
 import Runtime
+import Storage
 
 struct NodeMaintenance: Maintenance {
   private static let pauseWarning: String = "triggers and schedules are " + ResourceCatalog.pauseReason
@@ -55,13 +56,14 @@ struct NodeMaintenance: Maintenance {
   private func storeAll() -> String? {
     let keysFault: String? = server.keys.queue.sync {
       server.keys.flush()
-      return server.keys.fault
+      return server.keys.fault ?? server.keys.repairFiles()
     }
     let counted: DispatchSemaphore = DispatchSemaphore(value: 0)
     server.limiters.flush { _ in counted.signal() }
     guard counted.wait(timeout: .now() + .seconds(10)) == .success else { return "the quota counts were not written in time" }
     let faults: [String?] = [keysFault, server.limiters.fault, server.deploymentService.store.fault, cluster?.storeState()]
-    return faults.compactMap(\.self).first
+    let deleted: String? = server.controlPlane.disks.first(where: \.hasVanished).map { "\($0.folder) was deleted while the node ran" }
+    return deleted ?? faults.compactMap(\.self).first
   }
 
   // MARK: the pause after a restore
