@@ -85,7 +85,10 @@ final class QuotaStore: @unchecked Sendable {
       }
       return facts
     } catch {
-      fail(error)
+      // Opening does not read the table files, so their damage shows only here. Only the holder of the lock may move the folder.
+      let mayMove: Bool = error.kind == .corrupt && (try? open()) != nil
+      database = nil
+      if !mayMove || (try? setAside(because: error)) == nil { fail(error) }
       return []
     }
   }
@@ -140,13 +143,17 @@ final class QuotaStore: @unchecked Sendable {
     } catch { throw DiskFault(.io, "\(folder) cannot be made: \(error.localizedDescription)") }
     do throws(DiskFault) { database = try RecordDatabase(folder: folder, .strict, bufferBytes: 1 << 20, detectsLoss: true) } catch {
       guard error.kind == .corrupt else { throw error }
-      let path = try DiskFolder.setAside(folder)
-      log.error(
-        "the stored quota usage is unreadable and was set aside; recovering it from other nodes",
-        ["folder": .string(path), "reason": .string(error.description)])
+      try setAside(because: error)
       database = try RecordDatabase(folder: folder, bufferBytes: 1 << 20, detectsLoss: true)
     }
     return database
+  }
+
+  private func setAside(because fault: DiskFault) throws(DiskFault) {
+    let path = try DiskFolder.setAside(folder)
+    log.error(
+      "the stored quota usage is unreadable and was set aside; recovering it from other nodes",
+      ["folder": .string(path), "reason": .string(fault.description)])
   }
 
   /// A database that has failed once takes no more writes: the next one opens it again.

@@ -4,9 +4,7 @@ import Foundation
 
 extension RecordDatabase {
   static let lossFault: DiskFault = DiskFault(
-    .corrupt,
-    "it lacks changes that it had stored, because a file was truncated, deleted or replaced "
-      + "(to accept the loss, delete its file \(SyncMark.fileName))")
+    .corrupt, "it lacks changes that it had stored, because a file was truncated, deleted or replaced")
 
   /// Whether the folder has a database, or the remains of one.
   public static func exists(in folder: String) -> Bool { DiskFolder.hasDatabase(folder) || hasDataFiles(folder) }

@@ -60,7 +60,7 @@ public final class RecordDatabase: @unchecked Sendable {
     try RecordDatabase.requireCurrentFile(in: folder)
     if isMarked { try RecordDatabase.requireSyncedWrites(in: folder) }
     // Read first, because another process may advance it.
-    let synced: SyncMark.Position? = opening == .readOnly ? SyncMark.read(folder: folder) : nil
+    let synced: SyncMark.Position? = opening == .readOnly ? SyncMark(folder: folder).read() : nil
     let options = rocksdb_options_create()!
     let reading = rocksdb_readoptions_create()!
     let (writing, writingSoon) = (rocksdb_writeoptions_create()!, rocksdb_writeoptions_create()!)

@@ -150,7 +150,8 @@ public final class ReplicaDatabase: RecordDisk, @unchecked Sendable {
         refusal = nil
         writableFormat.withLock { $0 = format }
       } catch {
-        let fault: DiskFault = error as? DiskFault ?? DiskFault(.io, error.localizedDescription)
+        var fault: DiskFault = error as? DiskFault ?? DiskFault(.io, error.localizedDescription)
+        if fault == RecordDatabase.lossFault { fault.message += " (to accept the loss, delete its file \(SyncMark.fileName))" }
         refusal = (fault, SystemTime().monotonic())
         if database == nil && fault.kind != .corrupt { database = try? SealedDatabase(store, folder: folder, keys: keys, readOnly: true) }
         throw fault

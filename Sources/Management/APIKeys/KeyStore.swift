@@ -27,7 +27,9 @@ struct KeyStore {
   private var journalBytes: Int = 0
   /// The length of the journal beyond which the snapshot is rewritten.
   private var compactionBytes: Int = 0
-  /// Whether `load` found damaged files and set them aside.
+  /// Describes the files while `canAppend` is true.
+  private var mark: KeyMark?
+  /// Whether `load` found that entries are lost.
   private(set) var wasDamaged: Bool = false
 
   init(data: String) { (folder, snapshotPath, journalPath) = (data, data + "/api-keys", data + "/api-keys.journal") }
@@ -48,6 +50,15 @@ struct KeyStore {
       if changes.length < journal?.count ?? 0 {
         log.warning("the last change to API keys was not written completely and is ignored", ["file": .string(journalPath)])
       }
+      let found = KeyMark(data: folder, snapshot: snapshot ?? [], entries: entries + changes.entries)
+      wasDamaged = found.showsLoss
+      if wasDamaged {
+        log.error(
+          "the stored API keys have lost changes, so deleted keys may work again; check the keys unless other nodes have them",
+          ["file": .string(snapshotPath)])
+      }
+      if snapshot != nil || wasDamaged { found.write() }
+      mark = found
       return entries + changes.entries
     }
     // The intact part is not used: the damaged part may have revoked one of its keys.
@@ -58,6 +69,7 @@ struct KeyStore {
         "the stored API keys are damaged and were set aside; restore a backup unless other nodes have the keys",
         ["file": .string(path + suffix)])
     }
+    KeyMark(data: folder, snapshot: [], entries: []).remove()
     wasDamaged = true
     return []
   }
@@ -65,9 +77,10 @@ struct KeyStore {
   /// Which of the files is unusable. Unlike `load`, it leaves them in place.
   func damage() -> String? {
     guard let (snapshot, journal) = try? readFiles() else { return nil }
-    if KeyJournal.decode(snapshot ?? []) == nil { return "api-keys is damaged" }
-    if KeyJournal.replay(journal ?? []) == nil { return "api-keys.journal is damaged" }
-    return snapshot == nil && journal != nil ? "api-keys is missing, although api-keys.journal exists" : nil
+    guard let entries = KeyJournal.decode(snapshot ?? []) else { return "api-keys is damaged" }
+    guard let changes = KeyJournal.replay(journal ?? []) else { return "api-keys.journal is damaged" }
+    let hasLoss: Bool = KeyMark(data: folder, snapshot: snapshot ?? [], entries: entries + changes.entries).showsLoss
+    return hasLoss || snapshot == nil && journal != nil ? "api-keys or its journal has lost changes" : nil
   }
 
   /// The stored entries if another process has changed the files; otherwise none. The next write then replaces both files.
@@ -94,6 +107,8 @@ struct KeyStore {
     let bytes = (journalBytes == 0 ? KeyJournal.header : []) + KeyJournal.record(changes)
     try DataFile.write(journalPath, bytes, at: journalBytes)
     journalBytes += bytes.count
+    mark?.add(changes)
+    mark?.write()
     guard journalBytes > compactionBytes else { return }
     do throws(DataFile.Fault) { try writeSnapshot(all()) } catch { compactionBytes = 2 * journalBytes }
   }
@@ -110,7 +125,11 @@ struct KeyStore {
 
   private mutating func writeSnapshot(_ entries: [RegisterEntry]) throws(DataFile.Fault) {
     let bytes = KeyJournal.encode(entries)
+    let new = KeyMark(data: folder, snapshot: bytes, entries: entries)
+    new.remove()
     try DataFile.replace(snapshotPath, bytes)
+    new.write()
+    mark = new
     // A journal that survives is harmless, because its entries are not newer than the snapshot's.
     unlink(journalPath)
     (canAppend, snapshotBytes, compactionBytes, journalBytes) = (true, bytes.count, bytes.count, 0)

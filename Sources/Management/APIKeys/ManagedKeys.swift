@@ -32,7 +32,7 @@ public final class ManagedKeys: @unchecked Sendable {
   let node: String
   let log: NodeLog
   let catalog: SharedCatalog
-  /// Whether the stored keys were lost at this start.
+  /// Whether stored keys were lost at this start.
   public let wasDamaged: Bool
   /// Runs changes one after the other. They wait for the register and the disk, which the admin listener must not.
   public let queue: DispatchQueue = DispatchQueue(label: "api keys")

@@ -4,10 +4,11 @@ import subprocess
 import unittest
 
 from support import deployers
-from support.api_keys import keyed, usage
+from support.api_keys import key, keyed, usage
 from support.deployers import client
 from support.harness import binary, wait_until
 from support.machines import Node
+from support.release_fixture import admin_json
 from test_backup import FILES, contents, gateway_of
 
 
@@ -106,11 +107,13 @@ class Records(DamageCase):
 class Files(DamageCase):
     def test_a_backup_notices_damaged_files(self):
         with gateway_of("a", files=FILES) as node:
-            node.admin("/api-keys/create", "POST", {"Content-Type": "application/json"}, '{"name": "live"}')
+            admin_json(node, "/api-keys/create", {"name": "live"})
             node.stop()
             data = node.folder / "var"
             cases = {
                 "api-keys is damaged": lambda: truncate(data / "api-keys", 50),
+                "api-keys or its journal has lost changes": lambda: truncate(data / "api-keys", 0),
+                ".zip is missing": lambda: only(data, "functions/archives/*").unlink(),
                 "secret-key is damaged": lambda: (data / "secret-key").write_text("format 1\nkey short\n"),
                 ".zip is damaged": lambda: truncate(only(data, "functions/archives/*"), -1),
                 "definitions is damaged": lambda: truncate(only(data, "definitions/MANIFEST-*"), 100)}
@@ -134,6 +137,42 @@ class Files(DamageCase):
             self.expect(node, f"restore --replace {number}.zip", 0)
             self.assertEqual(node.start().call(value), 200)
             shutil.rmtree(only(node.data, "before-restore-*"))
+
+    def test_lost_changes_to_keys_are_logged_once(self):
+        node = Node(self, keyed()).start()
+        values = [node.create_key(f"key-{number}") for number in range(8)]
+        node.stop()
+        node.start().create_key("late")
+        node.process.kill()
+        snapshot = node.data / "api-keys"
+        cases = {
+            "no journal": (node.data / "api-keys.journal").unlink,
+            "altered": lambda: snapshot.write_bytes(snapshot.read_bytes().replace(b"key-7", b"key-9"))}
+        for name in self.each_damage(node, cases):
+            for count in (1, 0):
+                self.assertEqual(node.start().call(values[0]), 200)
+                node.stop()
+                self.assertEqual(node.process.output.count("API keys have lost changes"), count, name)
+
+    def test_keys_that_changed_without_the_mark_are_no_damage(self):
+        node = Node(self, keyed()).start()
+        node.create_key("first")
+        mark = (node.data / "api-keys.synced").read_bytes()
+        node.create_key("second")
+        node.stop()
+        (node.data / "api-keys.synced").write_bytes(mark)
+        self.expect(node, "backup a.zip", 0, "is current")
+
+    def test_damaged_tables_are_set_aside(self):
+        with gateway_of("a", files=FILES) as node:
+            made = admin_json(node, "/api-keys/create", {"name": "live", "plans": ["monthly"]})
+            self.assertEqual(node.get("/keyed", key(made["value"])).status, 200)
+            node.stop()
+            for table in [*node.folder.glob("var/usage/*.sst"), *node.folder.glob("var/definitions/*.sst")]:
+                table.write_bytes(bytes(30) + table.read_bytes()[30:])
+            node.start()
+            self.assertEqual(sorted(path.name for path in node.folder.glob("var/*-broken-*")), ["definitions-broken-1", "usage-broken-1"])
+            self.expect(node, "backup a.zip", 0, "is current")
 
     def test_lost_quota_counts_are_logged_and_set_aside(self):
         node = Node(self, keyed(plan={"quota": {"limit": 10, "period": "month"}})).start()

@@ -31,7 +31,7 @@ struct BackupAssessment {
   private(set) var state: State = .current
   private let time: String = Date().ISO8601Format()
   private var details: [String] = []
-  private let isNodeRunning: Bool
+  let isNodeRunning: Bool
   private let node: Configuration.LocalNode
 
   /// A running node first catches up with its cluster and writes what it has in memory.
@@ -52,9 +52,11 @@ struct BackupAssessment {
   /// Takes the copied stores into account.
   /// - Returns: what is damaged or missing in the data folder; nil if nothing is.
   mutating func inspect(_ snapshot: DataSnapshot, isEmpty: Bool) -> String? {
-    var findings: [String] = snapshot.damage + DataInspection(folder: snapshot.target, keys: node.storage).damagedFiles
-    // A running node has reported its missing uploads itself.
-    if !isNodeRunning, let missing = DataInspection(folder: node.data, keys: node.storage).missingUploads { findings.append(missing) }
+    let source = DataInspection(folder: node.data, keys: node.storage)
+    // A running node may be writing its files, so their copies are inspected. It has reported its missing uploads itself.
+    let files: DataInspection = isNodeRunning ? DataInspection(folder: snapshot.target, keys: node.storage) : source
+    let missing: [String?] = [source.missingCode, isNodeRunning ? nil : source.missingUploads]
+    let findings: [String] = snapshot.damage + files.damagedFiles + missing.compactMap(\.self)
     if case .current = state, isEmpty, !isNodeRunning {
       state = .unconfirmed(reason: "\(node.data) has no stored state; check that node.data names the node's folder")
     }

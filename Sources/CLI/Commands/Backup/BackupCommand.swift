@@ -21,6 +21,7 @@ public enum BackupCommand {
   /// Without a full stop at its end.
   static func message(of error: any Error) -> String {
     guard let fileError = error as? CocoaError else { return "\(error)" }
+    if fileError.code == .fileWriteOutOfSpace { return String(cString: strerror(ENOSPC)) }
     let code: Int32? = (fileError.underlying as? POSIXError)?.code.rawValue
     return code.map { String(cString: strerror($0)) } ?? fileError.localizedDescription.trimmingCharacters(in: ["."])
   }
@@ -58,10 +59,12 @@ public enum BackupCommand {
     try PrivateFiles.createFolder(work + "/data")
     var snapshot = DataSnapshot(source: data, target: work + "/data", keys: configuration.node.storage)
     let time: String = Date().ISO8601Format()
-    let entries: [BackupManifest.Entry] = try naming("cannot copy \(data) for \(archive)") { try snapshot.take() }
+    let entries: [BackupManifest.Entry] = try naming("cannot copy \(data) to \(PrivateFiles.parent(of: archive))") { try snapshot.take() }
     if let damage = assessment.inspect(snapshot, isEmpty: entries.isEmpty), !allowsStale {
+      // A clean stop writes what the node has in memory.
+      let remedy: String = assessment.isNodeRunning ? "Restart the node" : "Restore an earlier backup"
       throw BackupError(
-        "in \(data), \(damage)\nRun the command on another node, restore a backup, or pass --allow-stale to back up what this one has.")
+        "in \(data), \(damage)\n\(remedy), run the command on another node, or pass --allow-stale to back up what this one has.")
     }
     let manifest = BackupManifest(node: configuration.node.name, time: time, entries: entries, notes: assessment.notes)
     let packed: String = work + "/archive.zip"

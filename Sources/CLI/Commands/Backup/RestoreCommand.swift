@@ -31,9 +31,9 @@ public enum RestoreCommand {
     let data: String = configuration.node.data
     let client = AdminClient(configuration, timeoutSeconds: 3)
     if (try? client.get("/healthz")) != nil { throw BackupError("a node is running at \(client.address); stop it before a restore") }
-    // The old identity must go too: the restored state is older than what that identity has already published.
     let stores: [String] = try BackupManifest.stores.filter { try DataFile.status(data + "/" + $0) != nil }
-    let displaced: [String] = stores + ["identity"].filter { access(data + "/" + $0, F_OK) == 0 }
+    // The old identity and the mark of the API keys must go too, because the restored state is older than what they describe.
+    let displaced: [String] = stores + ["identity", "api-keys.synced"].filter { access(data + "/" + $0, F_OK) == 0 }
     guard stores.isEmpty || replaces else {
       throw BackupError(
         "\(data) already holds \(stores.joined(separator: ", ")), so nothing was restored; use an empty data folder, "

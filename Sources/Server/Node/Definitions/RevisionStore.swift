@@ -55,10 +55,20 @@ final class RevisionStore: Sendable {
         if !strays.isEmpty { try? state.database?.write([], removing: strays) }
         return ledger
       } catch {
-        fail(error, &state)
+        // Opening does not read the table files, so their damage shows only here. Only the holder of the lock may move the folder.
+        let mayMove: Bool = error.kind == .corrupt && state.database.take() != nil
+        if !mayMove || (try? setAside(because: error)) == nil { fail(error, &state) }
         return DeploymentLedger()
       }
     }
+  }
+
+  /// The function code that the served revisions in a data folder need.
+  static func servedArchives(data: String, keys: StorageKeys) throws -> [SHA256Digest] {
+    guard RecordDatabase.exists(in: data + "/definitions") else { return [] }
+    let database = try SealedDatabase(.definitions, folder: data + "/definitions", keys: keys, readOnly: true)
+    guard let ledger = try database.record(ledgerKey).map(DeploymentLedger.init) else { return [] }
+    return try ledger.apis.values.compactMap(\.served).flatMap { try database.record(key($0)).map { try Revision($0).archives } ?? [] }
   }
 
   func revision(_ digest: RevisionDigest) -> Revision? { bytes(of: digest).flatMap { try? Revision($0) } }
@@ -131,9 +141,7 @@ final class RevisionStore: Sendable {
     do throws(DiskFault) {
       do throws(DiskFault) { state.database = try make() } catch {
         guard error.kind == .corrupt else { throw error }
-        let path = try DiskFolder.setAside(folder)
-        log.error(
-          "the stored deployments are unusable and were set aside", ["folder": .string(path), "reason": .string(error.description)])
+        try setAside(because: error)
         state.database = try make()
       }
       return state.database
@@ -141,6 +149,11 @@ final class RevisionStore: Sendable {
       fail(error, &state)
       return nil
     }
+  }
+
+  private func setAside(because fault: DiskFault) throws(DiskFault) {
+    let path = try DiskFolder.setAside(folder)
+    log.error("the stored deployments are unusable and were set aside", ["folder": .string(path), "reason": .string(fault.description)])
   }
 
   private func make() throws(DiskFault) -> SealedDatabase {

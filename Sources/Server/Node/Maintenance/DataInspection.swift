@@ -1,7 +1,9 @@
 // Finds damaged and missing state in a data folder or in a copy of one, without changing it.
 import APIKeys
 import Config
+import Functions
 import Records
+import Runtime
 import Storage
 
 /// Each finding is a phrase for the operator. Stores that `keys` cannot decrypt are not inspected.
@@ -16,6 +18,13 @@ public struct DataInspection {
 
   public var damagedFiles: [String] {
     [ManagedKeys.damage(in: folder), StorageEncryption.keyFileDamage(in: folder, keys)].compactMap(\.self)
+  }
+
+  /// The code that a served deployment needs.
+  public var missingCode: String? {
+    let code = CodeStore(folder: folder + "/functions")
+    let missing: [SHA256Digest] = ((try? RevisionStore.servedArchives(data: folder, keys: keys)) ?? []).filter { !code.contains($0) }
+    return missing.first.map { "functions/archives/\($0).zip is missing" }
   }
 
   /// No node may be running on the folder, because the two databases are read one after the other.
