@@ -75,6 +75,7 @@ class PythonDependencies(BuildCase):
         dev = self.serve({**files, "template.yaml": template(**{name: python("/" + name, CodeUri=name + "/src") for name in cases})})
         for name, (_, expected) in cases.items():
             self.assert_body(dev, expected, "/" + name)
+        self.assertIn("Installing Pipenv/Pipfile.lock", dev.process.output)
 
     def test_layers_are_built_and_a_public_one_is_replaced_and_the_functions_own_packages_win(self) -> None:
         self.use_any_installer()

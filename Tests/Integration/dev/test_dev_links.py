@@ -68,6 +68,7 @@ class Links(BuildCase):
             dev.wait_for("that policy is cached")
             dev.get("/v/a", fields=[("Authorization", "bad")])
             dev.wait_for("Guard); send credentials")
+            dev.wait_for("a denial is cached")
             dev.get("/v/d", fields=[("Authorization", "good")])
             dev.wait_for("Narrow); add this route to the Resource")
             self.assertIn("the event c adds no x-amazon-apigateway-integration to its route", dev.process.output)

@@ -71,7 +71,7 @@ class LocalServices(Case):
     def test_services_follow_aws(self):
         self.serve(project(**RESOURCES))
         for check in (self.check_storage, self.check_resources, self.check_users, self.check_state_machines, self.check_extensions,
-                      self.check_local_index, self.check_callbacks):
+                      self.check_local_index, self.check_callbacks, self.check_websocket_endpoints):
             with self.subTest(check.__name__):
                 check()
 
@@ -88,6 +88,20 @@ class LocalServices(Case):
         self.probe("table().put_item(Item={'id': 'a', 'tags': list('abcd')})")
         updated = self.probe("table().update_item(Key={'id': 'a'}, UpdateExpression='REMOVE tags[0], tags[1]', ReturnValues='ALL_NEW')")
         self.assertEqual(updated["Attributes"]["tags"], ["c", "d"])
+        unchecked = "__import__('boto3').client('dynamodb', config=__import__('botocore').config.Config(parameter_validation=False))"
+        request = {"TableName": "unsized", "ProvisionedThroughput": {"ReadCapacityUnits": None, "WriteCapacityUnits": None},
+                   "KeySchema": keys("sort"), "AttributeDefinitions": [{"AttributeName": n, "AttributeType": "S"} for n in ("id", "sort")]}
+        self.probe(f"{unchecked}.create_table(**{request})", 500)
+        self.dev.wait_for("ReadCapacityUnits and WriteCapacityUnits must be")
+
+    def check_websocket_endpoints(self):
+        steps = {"https://abc.execute-api.us-east-1.amazonaws.com/v1": "set the WebSocket client's endpoint",
+                 "http://127.0.0.2:1": "only `dev` knows its connections"}
+        once = "__import__('botocore').config.Config(retries={'max_attempts': 0})"
+        for endpoint, step in steps.items():
+            client = f"__import__('boto3').client('apigatewaymanagementapi', endpoint_url='{endpoint}', config={once})"
+            self.probe(f"{client}.post_to_connection(ConnectionId='a', Data=b'a')", 500)
+            self.dev.wait_for(step)
 
     def check_resources(self):
         self.probe("aws('firehose').put_record(DeliveryStreamName=env['Delivery'], Record={'Data': b'a'})")

@@ -41,6 +41,8 @@ struct PythonManifest: Decodable {
 
   /// In the format of a requirements file.
   let lines: [String]
+  /// The name of the Pipenv file that has the requirements, if `pyproject.toml` has none.
+  let pipfile: String?
   /// The files that were read or looked for.
   let inputs: [String]
   /// The names of the local packages.

@@ -79,8 +79,9 @@ struct PythonRequirements {
       if included.isEmpty { return nil }
       return
     }
-    file = project
-    try add(PythonManifest(of: project, in: folder, arguments: [withGroups ? "groups" : "main"], builder: builder), from: folder)
+    let manifest = try PythonManifest(of: project, in: folder, arguments: [withGroups ? "groups" : "main"], builder: builder)
+    file = manifest.pipfile.map { "\(folder)/\($0)" } ?? project
+    try add(manifest, from: folder)
     if lines.isEmpty, locals.isEmpty { return nil }
   }
 

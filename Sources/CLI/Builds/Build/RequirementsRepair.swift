@@ -201,7 +201,8 @@ struct RequirementsRepair {
     func versioned(_ name: String) -> String? {
       lines.first { PythonRequirements.name(in: $0) == name && $0.contains { "=<>".contains($0) } }
     }
-    var bounded: Set<String> = []
+    // Only Jinja 2 needs the old MarkupSafe.
+    var bounded: Set<String> = versioned("jinja2")?.range(of: "[=>~]= *3", options: .regularExpression) == nil ? [] : ["markupsafe"]
     return missingBounds.filter { rule in
       guard let version = versioned(rule.package)?.components(separatedBy: "==").dropFirst().first else { return false }
       return version.split { !$0.isNumber }.compactMap { Int($0) }.lexicographicallyPrecedes(rule.below)

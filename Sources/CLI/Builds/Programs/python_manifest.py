@@ -311,6 +311,7 @@ def convert() -> "list[str]":
         locked.clear()
         result.pop("locked", None)
         pipfile = load(here, "Pipfile.lock") or load(here, "Pipfile")
+        result["pipfile"] = "Pipfile.lock" if "_meta" in pipfile or "default" in pipfile else "Pipfile" if pipfile else None
         sources = pipfile.get("_meta", {}).get("sources", pipfile.get("source", []))
         indexes = [dict(source, default=at == 0, url=re.sub(r"\$(\w+)", r"${\1}", source["url"])) for at, source in enumerate(sources)]
         for index in indexes[1:]:

@@ -201,10 +201,14 @@ struct RefusalAdvice: Sendable {
     let start: String = "\(reason) (\(checks.joined(separator: ", "))); "
     guard !fields.isEmpty else { return start + RefusalAdvice.step(after: error.type) }
     let step: String = "send credentials that the authorizer accepts in the \(fields)"
-    // This is AWS's message for a policy that neither allows nor denies the route.
-    guard error.message == "User is not authorized to access this resource" else { return start + step }
     let authorizers = definitions.values.flatMap(\.authorizers).filter { each in checks.contains { $0.hasSuffix(" " + each.name) } }
-    if !authorizers.isEmpty, authorizers.allSatisfy({ $0.value.resultTTLSeconds == 0 }) {
+    let isUncached: Bool = !authorizers.isEmpty && authorizers.allSatisfy { $0.value.resultTTLSeconds == 0 }
+    // This is AWS's message for a policy that neither allows nor denies the route.
+    guard error.message == "User is not authorized to access this resource" else {
+      let isCached: Bool = error.type == .accessDenied && !isUncached
+      return start + step + (isCached ? "; a denial is cached as at AWS, so restart `dev` after you correct the authorizer's data" : "")
+    }
+    if isUncached {
       return start + "add this route to the Resource of the policy that the authorizer returns, or else \(step)"
     }
     return start + "if the same credentials passed on another route, that policy is cached, as at AWS: let its Resource cover both routes, "

@@ -119,7 +119,10 @@ final class PropertyAudit {
       }
       let isFree: Bool = section.properties[name] == nil
       let inner: String = path + "." + (isFree ? "*" : name)
-      if property.role == .noticed, noticed.insert(inner).inserted { warn(name, written, "has no effect here") }
+      if property.role == .noticed, noticed.insert(inner).inserted {
+        let instead: String = name == "AuthorizerResultTtlInSeconds" ? "; write Identity.ReauthorizeEvery" : ""
+        warn(name, written, "has no effect here" + instead)
+      }
       if name == "Connectors", path == "Resource", expansion.inputs.companionRoles != nil { continue }
       if property.role == .recorded, reportsRecorded, !ProtectionSigns.isOff(written), noticed.insert(inner).inserted {
         warn(name, written, "is only recorded, and has no effect here")

@@ -25,6 +25,7 @@ PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|
 CREDENTIAL: str = r"(?i)(PASS|PASSWORD|_PWD|TOKEN|SECRET|(API|SECRET|ACCESS|PRIVATE)_?KEY)$"
 # Variables for tests, emulators and logs, which a deployed function does without.
 SWITCH: str = r"PYTEST_\w+|CI|AWS_SAM_LOCAL|IS_OFFLINE|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
+WEBSOCKET_STEP: str = "only `dev` knows its connections; set the client's endpoint to https://{domainName}/{stage} from requestContext"
 # Errors that an unset variable can cause.
 ABSENCE: str = (r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
                 r"|expected string or bytes-like object(?!, got)")

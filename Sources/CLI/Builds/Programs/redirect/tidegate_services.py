@@ -57,7 +57,8 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
         command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{key}")
         return f"because the bucket has no matching object, upload one with --setup {shlex.quote(command)}"
     if result.get("Parameters") == []:
-        command = f"aws ssm put-parameter --name {shlex.quote(request['Path'].rstrip('/') + '/NAME')} --type String --value VALUE"
+        name = shlex.quote(request["Path"].rstrip("/") + "/NAME")
+        command = f"aws ssm put-parameter --name {name} --type String --value VALUE --overwrite"
         return f"because the local server has no such parameter, create it with --setup {shlex.quote(command)}"
     if operation == "GetSecretValue":
         command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"

@@ -47,6 +47,15 @@ def remove_last_element_first(original: Function, item: Document, tokens: list[A
         original(item, path, names, updated)
 
 
+@replaces(dynamodb, "_create_table")
+def refuse_null_capacity(original: Function, request: Document) -> Any:
+    """PynamoDB sends null for capacity units that a model does not set."""
+    capacity = request.get("ProvisionedThroughput")
+    if isinstance(capacity, dict):
+        request = {**request, "ProvisionedThroughput": {name: units or 0 for name, units in capacity.items()}}
+    return original(request)
+
+
 @replaces(dynamodb, "_query", "_scan")
 def remember_read(original: Function, request: Document) -> Any:
     previous = current_read.set(request)

@@ -38,7 +38,7 @@ ABSENCES: list[tuple[bytes, str, str]] = [
 # The arguments of the AWS CLI that create each kind.
 CREATIONS: dict[str, str] = {
     "bucket": "s3 mb s3://{}", "queue": "sqs create-queue --queue-name {}", "topic": "sns create-topic --name {}",
-    "parameter": "ssm put-parameter --name {} --type String --value VALUE",
+    "parameter": "ssm put-parameter --name {} --type String --value VALUE --overwrite",
     "secret": "secretsmanager create-secret --name {} --secret-string VALUE",
     "table": "dynamodb create-table --table-name {} --billing-mode PAY_PER_REQUEST {}"}
 UNKNOWN_OPERATION: bytes = (

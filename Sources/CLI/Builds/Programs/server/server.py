@@ -126,7 +126,10 @@ async def application(scope: Message, receive: Receive, send: Send) -> None:
     if ".execute-api." in host:
         base = current()["apis"].get(host.split(".")[0])
         if not base:
-            return await refuse(send, f"a call to {host} was refused, because that API is not served here; to call AWS, pass --aws")
+            step = "to call AWS, pass --aws"
+            if "/@connections/" in scope["path"]:
+                step = "set the WebSocket client's endpoint to https://{domainName}/{stage} from the event's requestContext"
+            return await refuse(send, f"a call to {host} was refused, because that API is not served here; {step}")
         if SETTINGS["stage"]:
             target = re.sub(rf"^/{re.escape(SETTINGS['stage'])}(/|$|(?=\?))", "/", target)
     elif re.search(r"Credential=[^,]*/lambda/aws4_request", headers.get("authorization", "")) or manages_served_api(scope, headers):
