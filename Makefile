@@ -235,8 +235,8 @@ $(RELEASE)/.build/release/tidegate:
 	$(SWIFT) build -c release --product tidegate --package-path $(RELEASE)
 
 test-upgrade: setup build $(RELEASE)/.build/release/tidegate ## build the last release, and upgrade three loaded nodes from it
-	TIDEGATE_RELEASE_BIN=$(CURDIR)/$(RELEASE)/.build/release/tidegate $(PYTHON_TESTS) --binary $(BINARY) test_binary_upgrade \
-		test_function_catalog.Cluster
+	TIDEGATE_RELEASE_BIN=$(CURDIR)/$(RELEASE)/.build/release/tidegate $(PYTHON_TESTS) --binary $(BINARY) \
+		'^test_binary_upgrade\.|^test_function_catalog\.Cluster'
 
 test-kills: build ## kill a node fifty times while it stores: nothing that is found afterwards may be mixed or cut short (ten minutes)
 	TIDEGATE_FULL=1 $(PYTHON_TESTS) --binary $(BINARY) test_cache_disk.Kills
