@@ -50,7 +50,7 @@ struct KeyStore {
       if changes.length < journal?.count ?? 0 {
         log.warning("the last change to API keys was not written completely and is ignored", ["file": .string(journalPath)])
       }
-      let found = KeyMark(data: folder, snapshot: snapshot ?? [], entries: entries + changes.entries)
+      let found = KeyMark(data: folder, snapshot: entries, journal: changes.entries)
       wasDamaged = found.showsLoss
       if wasDamaged {
         log.error(
@@ -69,7 +69,7 @@ struct KeyStore {
         "the stored API keys are damaged and were set aside; restore a backup unless other nodes have the keys",
         ["file": .string(path + suffix)])
     }
-    KeyMark(data: folder, snapshot: [], entries: []).remove()
+    KeyMark(data: folder, snapshot: []).remove()
     wasDamaged = true
     return []
   }
@@ -79,7 +79,7 @@ struct KeyStore {
     guard let (snapshot, journal) = try? readFiles() else { return nil }
     guard let entries = KeyJournal.decode(snapshot ?? []) else { return "api-keys is damaged" }
     guard let changes = KeyJournal.replay(journal ?? []) else { return "api-keys.journal is damaged" }
-    let hasLoss: Bool = KeyMark(data: folder, snapshot: snapshot ?? [], entries: entries + changes.entries).showsLoss
+    let hasLoss: Bool = KeyMark(data: folder, snapshot: entries, journal: changes.entries).showsLoss
     return hasLoss || snapshot == nil && journal != nil ? "api-keys or its journal has lost changes" : nil
   }
 
@@ -125,7 +125,7 @@ struct KeyStore {
 
   private mutating func writeSnapshot(_ entries: [RegisterEntry]) throws(DataFile.Fault) {
     let bytes = KeyJournal.encode(entries)
-    let new = KeyMark(data: folder, snapshot: bytes, entries: entries)
+    let new = KeyMark(data: folder, snapshot: entries)
     new.remove()
     try DataFile.replace(snapshotPath, bytes)
     new.write()

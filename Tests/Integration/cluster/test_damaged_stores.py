@@ -163,6 +163,18 @@ class Files(DamageCase):
         (node.data / "api-keys.synced").write_bytes(mark)
         self.expect(node, "backup a.zip", 0, "is current")
 
+    def test_keys_that_an_earlier_release_has_rewritten_are_no_damage(self):
+        node = Node(self, keyed()).start()
+        for number in range(8):
+            node.create_key(f"key-{number}")
+        node.stop()
+        node.start().create_key("late")
+        self.assertTrue((node.data / "api-keys.journal").exists())
+        mark = (node.data / "api-keys.synced").read_bytes()
+        node.stop()
+        (node.data / "api-keys.synced").write_bytes(mark)
+        self.expect(node, "backup a.zip", 0, "is current")
+
     def test_damaged_tables_are_set_aside(self):
         with gateway_of("a", files=FILES) as node:
             made = admin_json(node, "/api-keys/create", {"name": "live", "plans": ["monthly"]})
