@@ -154,6 +154,17 @@ class SourceTests(unittest.TestCase):
         self.expect("first", 404)
         self.assertEqual([self.status("last"), self.status("routed", port)], [302] * 2)
 
+    def test_a_stop_during_changes_saves_the_state(self):
+        self.prepare()
+        for _ in range(4):
+            self.node.start()
+            for number in range(300):
+                self.ingress(f"host{number}")
+            self.node.stop()
+            self.assertTrue((self.node.data / "kubernetes").exists())
+            (self.node.data / "kubernetes").unlink()
+            self.api.objects.clear()
+
     def test_a_saved_state_that_is_cut_short_or_turned_off_is_not_served(self):
         self.prepare().start().stop()
         file = self.node.data / "kubernetes"

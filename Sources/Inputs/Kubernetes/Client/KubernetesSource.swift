@@ -61,10 +61,11 @@ public final class KubernetesSource: @unchecked Sendable {
     client.after(.seconds(1)) { [weak self] in self?.detectOutage(seconds: seconds + 1) }
   }
 
-  /// Ends the watches and releases the Lease. Blocks for at most two seconds.
+  /// Publishes the changes that have arrived, ends the watches and releases the Lease. Blocks for at most two seconds.
   public func stop() {
     let released = DispatchSemaphore(value: 0)
     client.soon { [self] in
+      if isReady { translate() }
       writer.stop { [self] in
         client.close()
         released.signal()

@@ -25,8 +25,6 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
   private var withdrawal: ServingDelta?
   private var needsSaving: Bool = false
   private var isSavingDue: Bool = false
-  /// False from a change until its `publish`, while the Secrets that it names may be missing.
-  private var isConsistent: Bool = false
 
   private init(_ makeTranslator: @escaping () -> Translator, file: SavedStateFile?, log: NodeLog, wake: @escaping @Sendable () -> Void) {
     translator = makeTranslator()
@@ -70,10 +68,7 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
     return (feed, source)
   }
 
-  func update(_ changes: [ObjectChange]) {
-    if !changes.isEmpty { isConsistent = false }
-    translator.update(changes)
-  }
+  func update(_ changes: [ObjectChange]) { translator.update(changes) }
 
   func useNewDefaults() { if hasNewDataFolder { translator.sendHSTSByDefault() } }
 
@@ -83,7 +78,7 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
   func publish() {
     var delta: ServingDelta = withdrawal.take() ?? ServingDelta()
     delta.merge(translator.takeDelta())
-    isConsistent = true
+    // Only here is the state complete: after a change, the Secrets that it names may still be missing.
     defer { if isSavingDue { save() } }
     if exchange(&hasPublished, with: true) && delta.isEmpty { return }
     pass(delta)
@@ -101,7 +96,7 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
 
   /// Stops the source, and saves the last changes.
   func stop() {
-    source?.perform { [self] in if isConsistent { save() } }
+    source?.perform { self.isSavingDue = true }
     source?.stop()
     file?.awaitWrites()
   }
