@@ -19,6 +19,8 @@ final class QuotaStore: @unchecked Sendable {
   private let log: NodeLog
   private let queue = DispatchQueue(label: "quotas", qos: .userInitiated)
   private var database: RecordDatabase?
+  /// What was read at the start, for as long as the database has not been opened. The previous process may still be writing to it.
+  private var readAtStart: [QuotaFact]?
   /// What could not be written yet; the newest of each quota holds.
   private var waiting: [UInt64: [UInt8]] = [:]
   /// What was written and may not have reached the device. It is written again if the database fails.
@@ -41,7 +43,7 @@ final class QuotaStore: @unchecked Sendable {
     self.log = log
     let kept = DiskFolder.hasDatabase(folder) ? read() : []
     // Opening takes as long as hundreds of requests, which a kill would take along. What fails is tried again, and said, with the first.
-    _ = try? open()
+    if (try? open()) == nil { readAtStart = kept }
     quotas.restore(kept, now: SystemTime().wall().nanoseconds) { [weak self] in
       guard let self else { return }
       queue.asyncAfter(deadline: .now() + QuotaStore.saveAfter) { self.save() }
@@ -79,11 +81,7 @@ final class QuotaStore: @unchecked Sendable {
       var database = try? RecordDatabase(folder: folder, .readOnly)
       if database == nil { database = try open() }
       guard let database else { return [] }
-      var facts: [QuotaFact] = []
-      for key in try database.keys() {
-        if let value = try database.record(key) { facts += QuotaStore.facts(value) }
-      }
-      return facts
+      return try QuotaStore.facts(in: database)
     } catch {
       // Opening does not read the table files, so their damage shows only here. Only the holder of the lock may move the folder.
       let mayMove: Bool = error.kind == .corrupt && (try? open()) != nil
@@ -96,17 +94,28 @@ final class QuotaStore: @unchecked Sendable {
   /// While the disk fails, only retries try it, so that it is not opened again for every request.
   private func save(isRetry: Bool = false) {
     if hasEnded { return }
-    let (kept, gone) = quotas.takeUnsaved(now: SystemTime().wall().nanoseconds)
-    for (key, facts) in kept { waiting[key] = QuotaStore.record(facts) }
+    var gone: [UInt64] = collectChanges()
     if fault == nil ? waiting.isEmpty && gone.isEmpty : !isRetry { return }
     do throws(DiskFault) {
       guard let database = try open() else { return }
+      if let earlier = readAtStart {
+        quotas.restore(try QuotaStore.facts(in: database), replacing: earlier, now: SystemTime().wall().nanoseconds)
+        readAtStart = nil
+        gone += collectChanges()
+      }
       try database.write(waiting.map { (QuotaStore.key($0), $1) }, removing: gone.map(QuotaStore.key), isSynced: false)
       syncSoon()
       unsynced.merge(waiting) { _, newer in newer }
       waiting.removeAll(keepingCapacity: true)
       if failure.withLock({ $0.take() }) != nil { log.info("quota usage is stored on disk again", ["folder": .string(folder)]) }
     } catch { fail(error) }
+  }
+
+  /// Moves the changed quotas to `waiting`, and returns the keys of those that have expired.
+  private func collectChanges() -> [UInt64] {
+    let (kept, gone) = quotas.takeUnsaved(now: SystemTime().wall().nanoseconds)
+    for (key, facts) in kept { waiting[key] = QuotaStore.record(facts) }
+    return gone
   }
 
   private func syncSoon() {
@@ -184,6 +193,14 @@ final class QuotaStore: @unchecked Sendable {
     writer.write(format)
     for fact in facts { fact.encode(into: &writer) }
     return writer.bytes
+  }
+
+  private static func facts(in database: RecordDatabase) throws(DiskFault) -> [QuotaFact] {
+    var all: [QuotaFact] = []
+    for key in try database.keys() {
+      if let value = try database.record(key) { all += facts(value) }
+    }
+    return all
   }
 
   /// What a later version has written another way is its own.

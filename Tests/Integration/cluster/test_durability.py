@@ -320,12 +320,16 @@ class SharedFolder(unittest.TestCase):
     """A single node is replaced by one that starts on the same folder before the first has stopped."""
 
     def setUp(self):
-        self.old = Node(self, keyed()).start()
+        self.old = Node(self, keyed(plan=QUOTA)).start()
         self.values = [self.old.create_key(f"key-{number}") for number in range(8)]
+        self.extend(self.old, 1)
         self.old.stop()
         self.values.append(self.old.start().create_key("key-8"))
-        self.new = Node(self, keyed(node={"data": str(self.old.data), "workers": 1})).start()
+        self.new = Node(self, keyed(plan=QUOTA, node={"data": str(self.old.data), "workers": 1})).start()
         self.assertEqual(self.new.post("/api-keys/delete", name="key-0")[0], 200)
+
+    def extend(self, gateway, units):
+        self.assertEqual(gateway.post("/usage/extend", key="acme", plan="gold", add=units)[0], 200)
 
     def assert_only_the_deleted_key_is_gone(self):
         self.new.process.kill()
@@ -339,9 +343,13 @@ class SharedFolder(unittest.TestCase):
     def test_changes_of_both_are_stored(self):
         self.assertEqual(self.old.post("/api-keys/rotate", name="key-0")[0], 404)
         self.values += [gateway.create_key(f"late-{number}") for number, gateway in enumerate([self.old, self.new, self.new, self.old])]
+        self.extend(self.old, 20)
+        self.assertEqual([gateway.call(ACME) for gateway in (self.old, self.old, self.new)], [200] * 3)
         self.old.stop()
+        self.extend(self.new, 300)
         self.values.append(self.new.create_key("last"))
         self.assert_only_the_deleted_key_is_gone()
+        self.assertEqual((usage(self.new)["added"], usage(self.new)["used"]), (321, 3))
 
 
 class StoredVersion1(unittest.TestCase):

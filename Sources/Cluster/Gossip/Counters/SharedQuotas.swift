@@ -64,15 +64,28 @@ public final class SharedQuotas: Sendable {
   /// - Parameter now: wall nanoseconds.
   public func restore(_ facts: [QuotaFact], now: UInt64, onUnsaved: @escaping @Sendable () -> Void) {
     self.onUnsaved.set(onUnsaved)
+    restore(facts, replacing: [], now: now)
+    // Others may have told something before anybody listened.
+    onUnsaved()
+  }
+
+  /// Merges stored facts. Processes without a cluster all count as member 0, so what this one has counted is added to theirs.
+  /// - Parameter earlier: the facts that this process has restored before.
+  public func restore(_ facts: [QuotaFact], replacing earlier: [QuotaFact], now: UInt64) {
+    let standalone: MemberID = MemberID(0)
+    let restored: [UInt64: [QuotaFact]] = Dictionary(grouping: earlier.filter { $0.member == standalone }, by: \.key)
     book.withLock { book in
       for var fact in facts {
+        if fact.member == standalone, let own = book.ownFact(of: fact.key), own.member == standalone, own.firstDay == fact.firstDay {
+          let base: QuotaFact? = restored[fact.key]?.first { $0.firstDay == fact.firstDay }
+          fact.used += own.used - min(own.used, base?.used ?? 0)
+          fact.added += own.added - min(own.added, base?.added ?? 0)
+        }
         // Counted before this node had others.
-        if fact.member == MemberID(0) { fact.member = book.me }
+        if fact.member == standalone { fact.member = book.me }
         book.merge(fact, now: now)
       }
     }
-    // Others may have told something before anybody listened.
-    onUnsaved()
   }
 
   /// What is to be kept now, and the keys that are nobody's any more.
