@@ -112,6 +112,7 @@ class AdviceRules(unittest.TestCase):
             "ConnectError: All connection attempts failed | await client.get(url)": "cannot be reached",
             call.format("AccessDenied", "User: arn:aws:sts::1:assumed-role/a/b is not authorized to perform: s3:GetObject"): "allow $1",
             call.format("InvalidPasswordException", "Password not long enough"): "pool's policy",
+            call.format("InternalError", "unexpected"): "the local AWS server failed on $1",
             call.format("UsernameExistsException", "User already exists"): "another name",
             call.format("UserNotConfirmedException", "User is not confirmed."): "confirm the user",
             call.format("NotAuthorizedException", "Invalid Access Token"): "--access-token",

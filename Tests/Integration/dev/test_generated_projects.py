@@ -157,7 +157,7 @@ class Tools(BuildCase):
         wrapped = "try: raise OSError(111, os.strerror(111))\nexcept OSError as error: raise RuntimeError() from error"
         absent = "import boto3\nboto3.client('ssm').get_parameters(Names=['word'])['Parameters'][0]"
         for code, advice in {wrapped: "start it, and put its address into the project's settings", "1 / 0": "app.py:2: correct `1 / 0`",
-                             absent: "put-parameter --name word"}.items():
+                             absent: "put-parameter --name word --type String --value VALUE --overwrite"}.items():
             folder = self.project({".chalice/config.json": {"version": "2.0", "app_name": "shop"}, "app.py": "import os\n" + code})
             self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
 

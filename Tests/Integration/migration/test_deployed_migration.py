@@ -155,7 +155,8 @@ class DeployedMigration(unittest.TestCase):
         guard = {"FunctionArn": attribute("Guard.Arn"), "AuthorizerResultTtlInSeconds": 60}
         guarded = api(Auth={"DefaultAuthorizer": "Guard", "Authorizers": {"Guard": guard}})
         made = outputs(self.key.stack("shop", {"Api": guarded, "Guard": idle()}, Outputs=OUTPUTS))["Api"]
-        self.assertIn("AuthorizerResultTtlInSeconds has no effect", str(self.key.stacks.describe_stack_events(StackName="shop")))
+        events = str(self.key.stacks.describe_stack_events(StackName="shop"))
+        self.assertIn("AuthorizerResultTtlInSeconds has no effect here; write Identity.ReauthorizeEvery", events)
         self.assertEqual(text(self.node, made), 401)
 
     def test_a_function_for_another_processor_gets_a_warning(self) -> None:
