@@ -116,6 +116,16 @@ class Logs(unittest.TestCase):
                 records = [json.loads(line) for line in log.splitlines() if line.startswith("{")]
                 self.assertEqual([record.get("type") or record["message"] for record in records], expected, runtime)
 
+    def test_each_python_record_ends_its_line(self) -> None:
+        source = '''import logging
+def handler(*_):
+    logging.error("first", exc_info=ValueError("cause"))
+    logging.root.handlers[0].setFormatter(logging.Formatter("%(message)s"))
+    logging.error("second")
+    logging.error("third")'''
+        _, log = invoke({"src/index.py": source}, Runtime="python3.11")
+        self.assertIn("\tfirst\nValueError: cause\nsecond\nthird\n", log)
+
     def test_an_error_is_logged_with_its_properties_and_its_cause(self) -> None:
         source = """exports.handler = async () => {
           console.warn({ nested: new Error('in-an-' + 'object') });

@@ -11,12 +11,17 @@ sys.path[:] = [path for path in sys.path if path != os.path.dirname(__file__)]
 sys.path += [path for path in sys.argv[1].split(":") if path and path not in sys.path]
 # The client is loaded before the function's folders are added, so that the function's files cannot shadow its imports.
 from awslambdaric.__main__ import main  # noqa: E402
+from awslambdaric.bootstrap import StandardLogSink  # noqa: E402
 from awslambdaric.lambda_runtime_client import LambdaRuntimeClient  # noqa: E402
 
 # The client repeats an error in a header for X-Ray, which a long message would make larger than the node accepts.
 post_error = LambdaRuntimeClient.post_invocation_error
 LambdaRuntimeClient.post_invocation_error = lambda self, call, error, cause, *rest, **named: post_error(
     self, call, error, "", *rest, **named)
+
+# At AWS, each log record is a frame. Here it needs a line break, which a traceback and the output of a custom formatter lack.
+write_record = StandardLogSink.log
+StandardLogSink.log = lambda self, text, *rest, **named: write_record(self, text if text.endswith("\n") else text + "\n", *rest, **named)
 
 
 # The C library never frees a value that `setenv` has stored, so a busy process would run out of memory. `putenv` takes a buffer.
