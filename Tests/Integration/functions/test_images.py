@@ -203,6 +203,12 @@ class Builders(ImageCase):
             write(self.folder, {"app/fixed": ""})
             wait_until(lambda: dev.get("/").status == 200, "the image is built")
 
+    def test_nothing_is_pulled_from_the_registry_of_the_dummy_account(self) -> None:
+        self.declare("000000000000.dkr.ecr.invalid/f:latest")
+        outcome = command("build", folder=self.folder, environment=self.environment)
+        self.assertIn("pass --code F=image.tar", outcome.stderr)
+        self.assertNotIn("Pulling", outcome.stderr)
+
     def test_a_missing_builder_is_named(self) -> None:
         self.declare("f:latest")
         outcome = command("build", folder=self.folder, environment={**self.environment, "TIDEGATE_IMAGE_BUILDER": "", "PATH": "/absent"})

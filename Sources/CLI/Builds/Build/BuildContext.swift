@@ -26,6 +26,8 @@ public final class BuildContext {
   var inputs: Set<String> = []
   /// Functions often share their code, so each answer is computed once in a pass.
   private var answers: [[String]: Any] = [:]
+  /// The errors of this pass's failed builds, by their folder in the cache.
+  private var failures: [String: any Error] = [:]
 
   /// Each stores the current fingerprints for a result of this pass.
   private var refreshers: [() -> Void] = []
@@ -154,6 +156,8 @@ public final class BuildContext {
       remember(last, in: slot, skipping: skipped)
       return last.folder
     }
+    // Functions often share a layer, a module or an image, and a build that has failed for one would fail for all.
+    if let failure = failures[slot] { throw failure }
     let folder: String = "\(slot)/\(String(UInt64.random(in: .min ... .max), radix: 36))"
     do {
       try BuildFiles.makeFolder(folder)
@@ -164,6 +168,7 @@ public final class BuildContext {
       remember(record, in: slot, skipping: skipped)
     } catch {
       BuildFiles.remove(folder)
+      failures[slot] = error
       throw error
     }
     answers[[slot]] = true

@@ -35,29 +35,28 @@ struct ImageBuilder {
     if BuildFiles.isFolder(folder + "/.tidegate"), BuildFiles.text(folder + "/.dockerignore")?.contains(".tidegate") != true {
       context.note("warning: add .tidegate to \(BuildFiles.shown(folder + "/.dockerignore")), or the image may contain earlier builds")
     }
-    // Functions often share an image, and a build that has failed for one would fail for all.
-    let outcome: Result<String, any Error> = context.once(identity) {
-      Result {
-        try context.result(of: identity, inputs: [folder, file]) { output in
-          guard BuildFiles.isFile(file) else { throw FunctionError("its Dockerfile \(Shown.text(BuildFiles.shown(file))) does not exist") }
-          let engine: Engine = try engine()
-          let tag: String = "localhost/tidegate:" + context.cache.digest(identity)
-          let start: [String] = [engine.rawValue, "build"] + (engine == .buildah ? ["--layers"] : [])
-          // In OCI's format, these tools would ignore a Dockerfile's SHELL.
-          let format: [String: String] = ["BUILDAH_FORMAT": "docker"]
-          let arguments: [String] = start + options + ["--tag", tag, "--file", file, folder]
-          let state: [String] = [folder, file].map { BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames) }
-          _ = try context.rememberingFailure(identity + state) { try context.run(ExternalCommand(arguments, in: folder, adding: format)) }
-          try export(tag, from: engine, to: output)
-          return []
-        }
-      }
+    return try context.result(of: identity, inputs: [folder, file]) { output in
+      guard BuildFiles.isFile(file) else { throw FunctionError("its Dockerfile \(Shown.text(BuildFiles.shown(file))) does not exist") }
+      let engine: Engine = try engine()
+      let tag: String = "localhost/tidegate:" + context.cache.digest(identity)
+      let start: [String] = [engine.rawValue, "build"] + (engine == .buildah ? ["--layers"] : [])
+      // In OCI's format, these tools would ignore a Dockerfile's SHELL.
+      let format: [String: String] = ["BUILDAH_FORMAT": "docker"]
+      let arguments: [String] = start + options + ["--tag", tag, "--file", file, folder]
+      let state: [String] = [folder, file].map { BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames) }
+      _ = try context.rememberingFailure(identity + state) { try context.run(ExternalCommand(arguments, in: folder, adding: format)) }
+      try export(tag, from: engine, to: output)
+      return []
     }
-    return try outcome.get()
   }
 
   private func pull(_ reference: ImageReference) throws -> String {
-    try fetch(reference.description) { output in
+    // An address that is made from the account id has the dummy one here, and asking AWS for it cannot succeed.
+    guard !reference.host.hasPrefix(ExecuteAPISettings().account + ".dkr.ecr.") else {
+      let step: String = "build it, save it with `docker save --output image.tar`, and pass --code \(Shown.text(recipe.logicalID))=image.tar"
+      throw FunctionError("its image is in the registry of your AWS account; \(step)")
+    }
+    return try fetch(reference.description) { output in
       if ExternalCommand.locate("skopeo").isEmpty, let engine = try? engine() {
         try context.run(ExternalCommand([engine.rawValue, "pull", reference.description]))
         return try export(reference.description, from: engine, to: output)

@@ -52,7 +52,9 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     // npm ends with a stack trace and general advice, which would displace the cause.
     let trailer: String = #"^npm (error|ERR!)($| +at | {3}(code|errno|syscall|address|port|type): | \}| A complete log| .*\bproxy[,'])"#
     let useful: [String] = lines.suffix(200).filter { !$0.isEmpty && $0.range(of: trailer, options: .regularExpression) == nil }
+    // So would pip's list of all releases of a package.
     let last: String = ExternalCommand.hidingCredentials(in: useful.suffix(6).joined(separator: " "))
+      .replacingOccurrences(of: #" \(from versions: [^()]{200,}\)"#, with: "", options: .regularExpression)
     throw FunctionError("exit code \(status)" + (last.isEmpty ? "" : ": " + TerminalText.singleLine(String(last.suffix(600)))))
   }
 
