@@ -104,15 +104,16 @@ def build_wheel(folder, *others):
         self.npm.publish("left", "1.0.0")
         closed = f"http://127.0.0.1:{free_port()}"
         # The lock file's server may be another one, which is down too or which responds.
-        for registry, locked, status in ((closed, closed.replace("127.0.0.1", "localhost"), 500), (closed, "", 500),
-                                         (closed, self.npm.url, 200)):
-            self.environment["npm_config_registry"] = registry
+        self.environment["npm_config_registry"] = closed
+        for replaces, locked, status in ((False, closed.replace("127.0.0.1", "localhost"), 500), (False, "", 500),
+                                         (True, self.npm.url, 500), (False, self.npm.url, 200)):
             left = {"version": "1.0.0", "resolved": locked + "/left/-/left-1.0.0.tgz"}
             lock = {"src/package-lock.json": {"lockfileVersion": 1, "dependencies": {"left": left}}} if locked else {}
             dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("left"),
-                              "src/package.json": {"dependencies": {"left": "1"}}, **lock})
+                              "src/package.json": {"dependencies": {"left": "1"}}, **lock,
+                              "src/.npmrc": "replace-registry-host=always" if replaces else ""})
             self.assertEqual(dev.get("/hello").status, status)
-            for text in (f"npm cannot reach {locked or registry};", "--offline"):
+            for text in (f"npm cannot reach {closed if replaces else locked or closed};", "--offline"):
                 self.assertEqual(text in dev.process.output, status == 500, dev.process.output)
 
     def test_scopes_on_unreachable_registries_are_not_waited_for(self) -> None:

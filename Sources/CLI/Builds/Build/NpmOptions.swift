@@ -23,15 +23,18 @@ struct NpmOptions {
     let fromURLs: [String: String] = versions.filter { $0.value.contains("/") && !$0.value.hasPrefix("npm:") }
     guard versions.keys.contains(where: { fromURLs[$0] == nil && !(hasScopedRegistry && $0.hasPrefix("@")) }) else { return usual }
     guard let registry = context.once(["npm ping"] + settings, { unreachableRegistry(from: folder) }) else { return usual }
-    // npm replaces its public registry in a lock file with the configured one.
-    let servers: Set<String> = (lock?.servers ?? []).filter { $0.hasPrefix("http") && !$0.contains(".npmjs.") }.union(scopedRegistries)
+    // npm replaces its public registry in a lock file with the configured one. With `always`, it replaces every server.
+    let locked: Set<String> = replacedHosts.contains("always") ? [] : lock?.servers ?? []
+    let servers: Set<String> = locked.filter { $0.hasPrefix("http") && !$0.contains(".npmjs.") }.union(scopedRegistries)
     // The option would also keep npm from the servers that it can reach.
     return !fromURLs.isEmpty || mayReach(servers, besides: registry, from: folder) ? usual : usual + ["--offline"]
   }
 
+  private var replacedHosts: [String] { values(of: "replace[-_]registry") }
+
   private func mayReach(_ servers: Set<String>, besides registry: String, from folder: String) -> Bool {
     let others: [String] = servers.filter { !(registry + "/").hasPrefix($0.hasSuffix("/") ? $0 : $0 + "/") }.sorted()
-    guard others.count <= NpmOptions.probesMax, values(of: "replace[-_]registry").isEmpty else { return true }
+    guard others.count <= NpmOptions.probesMax, replacedHosts.allSatisfy({ $0 == "always" }) else { return true }
     return others.contains { server in
       context.once(["npm ping", server]) { unreachableRegistry(from: folder, server: server) } == nil
     }
