@@ -45,16 +45,25 @@ class Values(BuildCase):
             self.assert_body(dev, "second")
 
     def test_unset_variables_get_placeholders_but_never_decide_a_protection(self):
-        variables = {"A": "${env:JWT_SECRET}", "B": "${ssm:/shop/api-token}", "C": "${sls:stage}", "D": "${cf:data-dev.Name}"}
+        variables = {"A": "${env:JWT_SECRET}", "B": "${ssm:/shop/api-token}", "C": "${sls:stage}", "D": "${cf:data-dev.Name}",
+                     "E": "${file(./env.yml):dev.ACCOUNT_ID}", "F": "${file(./env.yml):dev.COLOUR}"}
         events = [{"httpApi": "GET /hello"}, {"httpApi": {"method": "GET", "path": "/closed", "authorizer": "${env:GUARD}"}}]
         dev = self.serve({"index.js": CODE, "serverless.yml": {
             "service": "shop", "provider": {"name": "aws", "stage": "${env:SHOP_STAGE}", "environment": variables},
             "functions": {"hello": {"handler": "index.handler", "events": events}}},
             "data/serverless.yml": {"service": "data", "provider": {"name": "aws"}, "resources": {
                 "Resources": {"Log": {"Type": "AWS::Logs::LogGroup"}}, "Outputs": {"Name": {"Value": "joined"}}}}})
-        self.assertEqual(seen(dev, *variables), ["jwt-secret", "api-token", "dev", "joined"])
+        self.assertEqual(seen(dev, *variables), ["jwt-secret", "api-token", "dev", "joined", "000000000000", "dev-colour"])
+        self.assertRegex(dev.process.output, "COLOUR is not set, .* or create the absent file env.yml")
         self.assertIn("env:JWT_SECRET is not set, so functions get a placeholder", dev.process.output)
         self.assertEqual(dev.get("/closed").status, 501)
+
+    def test_an_empty_arn_of_an_authorizer_is_named(self):
+        event = {"http": {"method": "GET", "path": "/hello", "authorizer": {"name": "guard", "arn": "${env:GUARD_ARN, ''}"}}}
+        dev = self.serve({"index.js": CODE, "serverless.yml": {
+            "service": "shop", "provider": {"name": "aws"}, "functions": {"hello": {"handler": "index.handler", "events": [event]}}}})
+        self.assertEqual(dev.get("/dev/hello").status, 501)
+        self.assertIn("the authorizer's `arn` is empty", dev.process.output)
 
     def test_the_advice_for_a_service_without_a_name_works_in_a_shell(self) -> None:
         variables = {"A": "${self:service:name}", "B": "${file(./my names.js):b}"}

@@ -187,10 +187,10 @@ class Settings(unittest.TestCase):
             self.assertEqual(dev.get("/Prod/hello").status, 501)
 
     def test_a_placeholder_that_the_template_refuses_does_not_prevent_the_start(self):
-        body = {**application(), "Parameters": {"Size": {"Type": "Number"}}}
+        body = {**application(A={"Ref": "Colour"}), "Parameters": {"Size": {"Type": "Number"}, "Colour": {"Type": "String"}}}
         body["Resources"]["Sized"] = function("/sized", InlineCode=CODE, EphemeralStorage={"Size": {"Ref": "Size"}})
         with Project({"template.yaml": body}) as folder, Dev(folder) as dev:
-            self.assertEqual((dev.get("/hello").status, dev.get("/sized").status), (200, 501))
+            self.assertEqual((seen(dev, "A"), dev.get("/sized").status), (["colour"], 501))
 
 
 class Reports(unittest.TestCase):

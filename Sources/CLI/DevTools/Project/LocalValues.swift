@@ -10,6 +10,7 @@ import Runtime
 struct LocalValues {
   private let inventory: StackInventory
   private let template: String
+  private let fileAdvice: (String) -> String
   /// The logical ids of resources that exist neither in the gateway nor in the local server.
   private let foreign: Set<String>
   /// The shell variables, parameters and secrets that get a placeholder, as in `ProjectStack.needs`.
@@ -22,6 +23,7 @@ struct LocalValues {
   init(_ stack: ProjectStack, replacing sources: [String] = [], fillsOptions: Bool = true) {
     inventory = stack.inventory
     template = stack.settings.template
+    fileAdvice = stack.fileAdvice
     unset = (sources.isEmpty ? [:] : stack.needs).filter {
       let option: String? = fillsOptions ? stack.inventory.unsetOptions[$0.key] : nil
       return (option != nil || sources.contains(where: $0.value.hasPrefix))
@@ -33,7 +35,8 @@ struct LocalValues {
   func warnings(for subject: String, where isShown: (String) -> Bool = { _ in true }) -> [String] {
     replaced.map { inventory.unsetOptions[$0] ?? $0 }.filter(isShown).sorted().map {
       let reason: String = LocalValues.isSetting($0) || $0.hasPrefix("file(") ? "is not set" : "exists only at AWS"
-      return "\(Shown.text($0)) \(reason), so \(subject) get a placeholder; " + (serverStep(for: $0) ?? "set it with --value")
+      let step: String = serverStep(for: $0) ?? "set it with --value" + fileAdvice($0)
+      return "\(Shown.text($0)) \(reason), so \(subject) get a placeholder; \(step)"
     }
   }
 
@@ -141,10 +144,13 @@ struct LocalValues {
 
   /// For a setting that says where a Serverless Framework project is deployed.
   static func deploymentSetting(_ name: String, region: String) -> String? {
-    guard isSetting(name) else { return nil }
-    let word: String = name.drop { $0 != ":" }.lowercased().filter(\.isLetter)
+    let fileKey: Substring? = name.hasPrefix("file(") ? name.drop { $0 != ")" }.split { ":.".contains($0) }.last : nil
+    guard isSetting(name) || fileKey != nil else { return nil }
+    let word: String = (fileKey ?? name.drop { $0 != ":" }).lowercased().filter(\.isLetter)
     if word.hasSuffix("region") { return region }
     if ["awsaccountid", "accountid", "account"].contains(word) { return ExecuteAPISettings().account }
+    // In a file, `environment` is usually a map of variables.
+    guard fileKey == nil else { return nil }
     return word.hasSuffix("stage") || word.hasSuffix("stagename") || ["env", "environment"].contains(word) ? "dev" : nil
   }
 

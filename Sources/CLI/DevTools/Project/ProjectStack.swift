@@ -8,10 +8,15 @@ import Node
 import Runtime
 
 struct ProjectStack {
+  /// Each trial of a made-up value expands the whole template.
+  private static let trialsMax: Int = 64
+
   /// Call `expand` after a change.
   var settings: Configuration.Stack
   private(set) var expanded: ExpandedStack
   private(set) var sam: SAMConfiguration
+  /// Parameters that get no placeholder, because it caused an error.
+  private(set) var refusedParameters: Set<String> = []
   private let options: ProjectOptions
 
   var definition: StackDefinition { expanded.definition }
@@ -90,6 +95,16 @@ struct ProjectStack {
     let file: String = String(name.trimmingPrefix("file(").prefix { $0 != ")" })
     let path: String = BuildFiles.absolute(file, in: BuildFiles.parent(BuildFiles.absolute(settings.template)))
     return BuildFiles.exists(path) ? "" : ", or create the absent file \(Shown.text(BuildFiles.shown(path)))"
+  }
+
+  /// Whether a function's `environment` refers to a key of its `serverless.yml` that is present but has no value.
+  func isEmptyEnvironment(_ name: String) -> Bool {
+    guard name.hasPrefix("self:"), let root = try? options.document(settings.template).root else { return false }
+    let path: [String] = name.dropFirst("self:".count).components(separatedBy: ".")
+    let parent: JSONValue = path.dropLast().reduce(root) { $0[at: $1] }
+    let owners: [JSONValue] = [root[at: "provider"]] + root[at: "functions"].members.map(\.value)
+    let references: [String] = owners.compactMap { $0[at: "environment"].stringValue?.components(separatedBy: "${").dropFirst().first }
+    return references.contains { (name + "}").hasPrefix($0) } && parent.members.contains { $0.name == path.last && $0.value == .null }
   }
 
   func isAPIKey(_ name: String) -> Bool {
@@ -182,8 +197,8 @@ struct ProjectStack {
   mutating func adopt(_ values: [String: String]) -> [(key: String, value: String)] {
     let inAPIs: Set<String> = Set(values.isEmpty ? [] : definition.apis.flatMap { MissingValue.names(in: $0.document.root.text()) })
     var groups: [ArraySlice<(key: String, value: String)>] = [values.filter { !inAPIs.contains($0.key) }.sorted(by: <)[...]]
-    // Each trial expands the whole template, so their number is limited. The values that are left stay missing.
-    for _ in 0..<64 where !groups.isEmpty {
+    // The values that are left stay missing.
+    for _ in 0..<ProjectStack.trialsMax where !groups.isEmpty {
       let group: ArraySlice<(key: String, value: String)> = groups.removeFirst()
       if !group.isEmpty, !adoptAll(group), group.count > 1 { groups += [group.prefix(group.count / 2), group.dropFirst(group.count / 2)] }
     }
@@ -198,6 +213,20 @@ struct ProjectStack {
     guard isValid, keepsAPIs, Set(trial.needs.keys).isSubset(of: needs.keys) else { return false }
     self = trial
     return true
+  }
+
+  /// - Parameter filled: this stack after its parameters got placeholders.
+  func refusingPlaceholders(thatBreak filled: ProjectStack) -> ProjectStack {
+    func errorCount(_ stack: ProjectStack) -> Int { stack.definition.findings.count(where: \.stopsDevelopment) }
+    guard errorCount(filled) > 0 else { return self }
+    let added: [String] = inventory.plainParameters.filter { settings.values[$0] != filled.settings.values[$0] }.sorted()
+    var result: ProjectStack = self
+    for name in added.prefix(ProjectStack.trialsMax) {
+      var trial: ProjectStack = filled
+      trial.settings.values[name] = nil
+      if (try? trial.expand()) != nil, errorCount(trial) < errorCount(filled) { result.refusedParameters.insert(name) }
+    }
+    return result
   }
 
   var authorizerURIs: [String] {

@@ -71,9 +71,11 @@ final class ProjectStacks {
     let unresolved: [ProjectStack] = stacks
     fillsParameters = options.isLoopback && resources != nil
     try resolve()
-    if hasErrors {
-      // The template may not accept a placeholder. Without it, only the routes that need the parameter fail.
-      (stacks, warnings, fillsParameters) = (unresolved, [], false)
+    // A template may not accept a placeholder. Without it, only the routes that need the parameter fail.
+    for keepsOtherPlaceholders in [true, false] where hasErrors {
+      stacks = zip(unresolved, stacks).map { $0.refusingPlaceholders(thatBreak: $1) }
+      warnings = []
+      fillsParameters = fillsParameters && keepsOtherPlaceholders
       try resolve()
     }
     if options.isLoopback { try findRemoteDocuments() }
@@ -301,18 +303,20 @@ final class ProjectStacks {
     for (name, source) in stack.needs.sorted(by: <) where stack.settings.values[name] == nil && !linked.keys.contains(name) {
       let setting: String = stack.inventory.unsetOptions[name] ?? name
       if fillsParameters, let value = LocalValues.deploymentSetting(setting, region: options.project.region) {
-        warnings.append("\(Shown.text(setting)) has no value, so it is \"\(value)\"; set it with --value")
+        warnings.append("\(Shown.text(setting)) has no value, so it is \"\(value)\"; set it with --value" + stack.fileAdvice(for: setting))
         values.append((setting, value))
       } else if fillsParameters, let host = local.siteHost(name), stack.missingNames.contains(name) {
         warnings.append("\(Shown.text(name)) exists only at AWS, so it is \"\(Shown.text(host))\"; set it with --value")
         values.append((name, host))
-      } else if fillsParameters, isEmptyEnvironment(name, of: stack) {
+      } else if fillsParameters, stack.isEmptyEnvironment(name) {
         values.append((name, ""))
       } else if stack.isAPIKey(name) {
         values.append((name, options.apiKey(named: "\(stack.settings.name) \(name)")))
       } else if aws?.assumesAnyRole == true, let value = stack.inventory.derivedValues[name] {
         values.append((name, value))
-      } else if fillsParameters, let value = local.value(ofParameter: name, address: placeholder(for: name, allowsName: false)) {
+      } else if fillsParameters, !stack.refusedParameters.contains(name),
+        let value = local.value(ofParameter: name, address: placeholder(for: name, allowsName: false))
+      {
         values.append((name, value))
         // The CDK 1 names the upload of an asset so, and the asset is read from its folder.
         guard !name.hasPrefix("AssetParameters") else { continue }
@@ -327,16 +331,6 @@ final class ProjectStacks {
     }
     if options.isLoopback { values += stack.definition.firewall.waivers.map { ($0, "ignore") } }
     return values + stack.definition.plans.map { ($0.name + ".Key", options.apiKey(named: "\(stack.settings.name) \($0.name)")) }
-  }
-
-  /// Whether a function's `environment` refers to a key of its `serverless.yml` that is present but has no value.
-  private func isEmptyEnvironment(_ name: String, of stack: ProjectStack) -> Bool {
-    guard name.hasPrefix("self:"), let root = try? options.project.document(stack.settings.template).root else { return false }
-    let path: [String] = name.dropFirst("self:".count).components(separatedBy: ".")
-    let parent: JSONValue = path.dropLast().reduce(root) { $0[at: $1] }
-    let owners: [JSONValue] = [root[at: "provider"]] + root[at: "functions"].members.map(\.value)
-    let references: [String] = owners.compactMap { $0[at: "environment"].stringValue?.components(separatedBy: "${").dropFirst().first }
-    return references.contains { (name + "}").hasPrefix($0) } && parent.members.contains { $0.name == path.last && $0.value == .null }
   }
 
   private func setEnvironments(of stack: inout ProjectStack, offers: [StackOffers], overrides: inout VariableOverrides) throws {
