@@ -86,6 +86,12 @@ extension StackDefinition {
     return mode.flatMap(DefinitionImportOptions.BasePath.init) ?? .ignore
   }
 
+  /// One VPC has about ten types of these.
+  private static func isNetworkPart(_ type: String) -> Bool {
+    let starts: [String] = ["VPC", "Subnet", "Route", "EIP", "NatGateway", "InternetGateway", "SecurityGroup"]
+    return starts.contains { type.hasPrefix("AWS::EC2::" + $0) }
+  }
+
   /// Lists skipped resources, one warning for each type, and checks the names in the user's inputs.
   private static func reportUnused(_ stack: Stack) {
     let expansion: Expansion = stack.expansion
@@ -93,7 +99,7 @@ extension StackDefinition {
     for resource in stack.allResources where !resource.isUsed {
       let condition: String = resource.written["Condition"].text.map { " " + Shown.text($0) } ?? ""
       let reason: String = resource.existence.isFalse ? "its condition\(condition) is false" : "it is not part of an API here"
-      let group: String = "\(Shown.text(resource.type)), because \(reason)"
+      let group: String = "\(isNetworkPart(resource.type) ? "network resources of AWS::EC2" : Shown.text(resource.type)), because \(reason)"
       skipped.set(group, (skipped[group] ?? []) + [resource])
     }
     for (group, resources) in skipped.entries {

@@ -6,7 +6,7 @@ import shutil
 import venv
 
 from support.registries import BuildCase, wheel
-from support.serverless import command, function, template
+from support.serverless import Project, command, function, template
 from test_build import python
 from test_dev_resources import IDS, TABLE, Case, project, resource, sub
 
@@ -109,6 +109,22 @@ class Advice(Case):
         (self.folder / "README.md").write_text(re.findall("table pets,.* --setup '([^']*)", dev.process.output)[0].replace("KEY", "id"))
         self.probe("table('pets').put_item(Item={'id': 'a', 'age': 3})")
         self.assertEqual(self.probe(query), 1)
+
+    def test_what_differs_from_a_deployment_is_named(self):
+        schema = {"TableName": "counters", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "BillingMode": "PAY_PER_REQUEST",
+                  "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}
+        arguments = ", ".join(f"{name}={value!r}" for name, value in schema.items())
+        script = f"import boto3\nboto3.resource('dynamodb').create_table({arguments}).put_item(Item={{'id': 'first'}})"
+        files = project(Odd=resource("Serverless::SimpleTable", TableName="${self.name}"), Net=resource("EC2::VPC"),
+                        Part=resource("EC2::Subnet"))
+        self.folder = self.enterContext(Project(files | {"set up.py": script}))
+        with self.start() as dev:
+            self.assertIn('the table Odd has the name "${self.name}", which DynamoDB refuses', dev.process.output)
+            self.assertRegex(dev.process.output, "skipped network resources of AWS::EC2, .*: Net, Part")
+            self.assertEqual(self.probe("table('counters').scan()['Count']"), 0)
+            dev.wait_for("the items that this script writes")
+        with self.start(*shlex.split(re.findall("this script writes, start with (.*)", dev.process.output)[0])):
+            self.assertEqual(self.probe("table('counters').scan()['Count']"), 1)
 
     def test_the_local_reply_for_the_public_address_has_a_warning(self):
         dev = self.serve(project())
@@ -218,6 +234,16 @@ class Packages(BuildCase):
         self.environment["PATH"] = "/usr/bin:/bin"
         dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": ""}, "--setup", "python -c 'print(6 * 7, True)'")
         self.assertIn("42 True", dev.process.output)
+
+    def test_a_command_gets_the_aws_cli_if_the_machine_lacks_it(self):
+        if shutil.which("aws", path="/usr/bin:/bin"):
+            self.skipTest("this system has `aws`")
+        wheel(self.wheels, "boto3", "1.99")
+        wheel(self.wheels, "awscli", "1.99", code="import json, sys\nprint('called with', json.dumps(sys.argv[1:]))\nsys.exit()")
+        self.environment["PATH"] = "/usr/bin:/bin"
+        files = {"template.yaml": template(Hello=function()), "src/index.js": "", "json.py": "raise SystemExit('shadowed')"}
+        dev = self.serve(files, "--setup", "true && aws s3 mb 's3://a b'")
+        self.assertIn('called with ["s3", "mb", "s3://a b"]', dev.process.output)
 
     def test_a_script_gets_boto3_unless_it_has_its_own(self):
         wheel(self.wheels, "boto3", "1.99")

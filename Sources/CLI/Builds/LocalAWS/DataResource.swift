@@ -54,6 +54,12 @@ public struct DataResource: Equatable {
   /// The names that must have values before it can be created.
   var unresolved: [String] { doubts + MissingValue.names(in: properties.text()) }
 
+  /// The local server creates such a table, but AWS does not.
+  var hasInvalidTableName: Bool {
+    guard type == "DynamoDB::Table", let name else { return false }
+    return name.range(of: #"\A[A-Za-z0-9_.-]{3,255}\z"#, options: .regularExpression) == nil
+  }
+
   /// The argument of `apply` in the server's program. A named resource keeps its data when its logical id changes.
   var request: JSONValue {
     let identity: UInt64 = StableHash.hash(type + " " + (name ?? "\(stack) \(logicalID)"))

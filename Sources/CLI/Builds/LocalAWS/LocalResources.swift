@@ -43,6 +43,9 @@ public final class LocalResources {
       if let reason = result["message"]?.stringValue {
         let advice: String = aws.target == .local ? "; --reset deletes all local data and creates it again" : ""
         outcome.warning = "\(subject) stays as it was: \(reason)\(advice)"
+      } else if resource.hasInvalidTableName {
+        let rule: String = "use 3 to 255 letters, digits and the characters _.- before you deploy"
+        outcome.warning = "\(subject) has the name \"\(Shown.text(resource.name ?? ""))\", which DynamoDB refuses; \(rule)"
       } else if resource.dropsTargets {
         outcome.warning = "\(subject) sends no events to functions of other stacks or to outside addresses"
       }

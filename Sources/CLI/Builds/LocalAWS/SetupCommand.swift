@@ -18,7 +18,7 @@ public struct SetupCommand {
     do {
       // The shell gets these, so that the command can override them: `DATABASE=local lambda-python migrate.py`.
       if text.contains(SetupPython.name) { command.environment.merge(try SetupPython.handlerVariables(in: context)) { $1 } }
-      if let folder = try pythonAliases(context) { command.environment["PATH"]? += ":" + folder }
+      if let folder = try aliases(context) { command.environment["PATH"]? += ":" + folder }
       command.environment["TIDEGATE_FALLBACK_PATH"] = try absentSDK(context)
     } catch { context.progress("warning: \(error)") }
     context.progress("$ \(command)")
@@ -43,16 +43,28 @@ public struct SetupCommand {
     return FailureAdvice.text(for: error)
   }
 
-  /// A folder with `lambda-python`, and with `python` for systems that have only `python3`. A link would lose a virtual environment.
-  private func pythonAliases(_ context: BuildContext) throws -> String? {
+  /// A folder with `lambda-python`, and with `python` and `aws` for systems that lack them. A link would lose a virtual environment.
+  private func aliases(_ context: BuildContext) throws -> String? {
     var commands: [String: String] = ExternalCommand.locate("python").isEmpty ? ["python": "exec python3"] : [:]
     if text.contains(SetupPython.name) { commands[SetupPython.name] = try SetupPython.command(in: context) ?? "exec python3" }
+    do { commands["aws"] = try absentCLI(context) } catch { context.progress("warning: \(error)") }
     guard let folder = context.sessionFolder.map({ $0 + "/setup" }), !commands.isEmpty else { return nil }
     for (name, command) in commands {
       try BuildFiles.write("#!/bin/sh\n\(command) \"$@\"\n", to: "\(folder)/\(name)")
       chmod("\(folder)/\(name)", 0o700)
     }
     return folder
+  }
+
+  /// The shell command that runs the AWS CLI from the cache, if the command calls `aws` and PATH lacks it.
+  private func absentCLI(_ context: BuildContext) throws -> String? {
+    let callsCLI: Bool = text.range(of: #"(^|[\s;&|(])aws\s"#, options: .regularExpression) != nil
+    guard callsCLI, ExternalCommand.locate("aws").isEmpty else { return nil }
+    let builder: PythonBuilder = PythonBuilder(runtime: "python3", context: context)
+    let packages: String = try builder.install(["awscli"])
+    // The packages replace the current folder in the search path, so that no file of the project shadows a module.
+    let start: String = "import sys; sys.path[0] = sys.argv.pop(1); import runpy; runpy.run_module('awscli', run_name='__main__')"
+    return "exec " + [try builder.installer().python.executable, "-c", start, packages].map(ExternalCommand.quoted).joined(separator: " ")
   }
 
   /// A folder with boto3, if the command runs Python and `python3` lacks it. The hook searches it after Python's own packages.

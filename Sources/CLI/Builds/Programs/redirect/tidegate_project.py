@@ -282,8 +282,9 @@ def absent_handler(wanted: str) -> str:
     step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
     homes = [folder for folder, _ in walk(PROJECT) if os.path.isfile(f"{folder}/{module.replace('.', '/')}.py")]
     if len(homes) == 1 and not moved and not os.path.isfile(ROOT + module.replace(".", "/") + ".py"):
-        home = os.path.relpath(homes[0], PROJECT)
-        step = f"{home}/ has that module; make it the function's folder in the template, or copy its files into the function's folder"
+        home = os.path.relpath(homes[0], PROJECT) + "/"
+        home = "the project's top folder" if home == "./" else home
+        step = f"{home} has that module; make it the function's folder in the template, or copy its files into the function's folder"
     elif not homes and module.startswith("wsgi") and "serverless-wsgi" in "".join(lines_of(ROOT + "serverless.yml")):
         step = "for serverless-wsgi, set the handler to wsgi_handler.handler"
     elif not homes and module == "wsgi_handler":
