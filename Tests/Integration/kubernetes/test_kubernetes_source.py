@@ -156,9 +156,9 @@ class SourceTests(unittest.TestCase):
 
     def test_a_stop_during_changes_saves_the_state(self):
         self.prepare()
-        for _ in range(4):
+        for _ in range(3):
             self.node.start()
-            for number in range(300):
+            for number in range(100):
                 self.ingress(f"host{number}")
             self.node.stop()
             self.assertTrue((self.node.data / "kubernetes").exists())

@@ -61,16 +61,20 @@ public final class KubernetesSource: @unchecked Sendable {
     client.after(.seconds(1)) { [weak self] in self?.detectOutage(seconds: seconds + 1) }
   }
 
-  /// Publishes the changes that have arrived, ends the watches and releases the Lease. Blocks for at most two seconds.
+  /// Publishes the changes that have arrived, ends the watches and releases the Lease.
+  /// Blocks for at most ten seconds while changes are queued, and two more for the API server.
   public func stop() {
+    let published = DispatchSemaphore(value: 0)
     let released = DispatchSemaphore(value: 0)
     client.soon { [self] in
       if isReady { translate() }
+      published.signal()
       writer.stop { [self] in
         client.close()
         released.signal()
       }
     }
+    _ = published.wait(timeout: .now() + .seconds(10))
     _ = released.wait(timeout: .now() + .seconds(2))
   }
 
