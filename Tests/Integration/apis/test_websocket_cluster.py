@@ -177,7 +177,8 @@ class Cluster(unittest.TestCase):
             for job in jobs:
                 job.result()
         self.assertEqual(self.events("/disconnect") & {*sockets, *doomed}, set(doomed))
-        self.assertEqual({manage(survivors[0], "POST", f"/{connection}", "x").status for connection in doomed}, {410})
+        # A survivor responds with 503 until it has heard of the death itself.
+        wait_until(lambda: {manage(survivors[0], "POST", f"/{each}", "x").status for each in doomed} == {410}, "all lost are gone", 60)
         for connection, socket in sockets.items():
             self.assertEqual(manage(survivors[1], "POST", f"/{connection}", "end").status, 200)
             received, expected = list(iter(socket.receive, "end")), acknowledged[connection]
