@@ -188,16 +188,19 @@ class Programs(BuildCase):
         self.assert_body(dev, "hi")
         self.assertEqual((self.folder / "src/runs").read_text(), "A\nB\n")
 
-    def test_a_layer_that_fails_to_build_is_not_built_again_for_each_function(self) -> None:
+    def test_a_failed_build_is_reported_and_not_repeated_for_each_function(self) -> None:
         layer = built({"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}, "makefile")
         users = {name: function("/" + name, Layers=[{"Ref": "Common"}]) for name in "ABC"}
         releases = ", ".join(f"1.{minor}" for minor in range(200))
-        folder = self.project({"template.yaml": template(Common=layer, **users), "src/index.js": returning("hi"),
+        worker = built(function(Runtime="provided.al2"), "makefile")
+        del worker["Properties"]["Events"]
+        folder = self.project({"template.yaml": template(Common=layer, Worker=worker, **users), "src/index.js": returning("hi"),
                                "layer/Makefile": f"build-Common:\n\t@echo 'no shelf==2 (from versions: {releases})'; false\n"})
         with Dev(folder, environment=self.environment) as dev:
             self.assert_body(dev, "hi", "/A")
             self.assertLess(dev.process.output.count("$ make"), len(users))
             self.assertIn("cannot build Common: exit code 2: no shelf==2 make", dev.process.output)
+            self.assertRegex(dev.process.output, "warning: .*cannot build Worker: ")
 
     def test_the_output_of_sam_build_is_used_until_the_source_is_edited(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=built(function(), "esbuild")), "src/index.ts": returning("source"),

@@ -68,6 +68,8 @@ enum StackFunctions {
       expansion.besideRoutes(if: !routed.contains(name)) { expansion.demand(mistakes) }
       let unresolved: [String] = reader.unresolved + mistakes
       let failures: [String] = [reader.built?.failure].compactMap { $0 }
+      // A route shows the failure itself.
+      for failure in failures where !routed.contains(name) { expansion.warn(at: resource.origin, failure) }
       functions.append(
         .init(
           logicalID: resource.id, definition: definition, blockers: unresolved.map(expansion.explanation) + failures,
