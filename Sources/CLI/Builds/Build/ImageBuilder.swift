@@ -53,8 +53,8 @@ struct ImageBuilder {
   private func pull(_ reference: ImageReference) throws -> String {
     // An address that is made from the account id has the dummy one here, and asking AWS for it cannot succeed.
     guard !reference.host.hasPrefix(ExecuteAPISettings().account + ".dkr.ecr.") else {
-      let step: String = "build it, save it with `docker save --output image.tar`, and pass --code \(Shown.text(recipe.logicalID))=image.tar"
-      throw FunctionError("its image is in the registry of your AWS account; \(step)")
+      let step: String = "build it, save it with `docker save --output image.tar`, and pass --code"
+      throw FunctionError("its image is in the registry of your AWS account; \(step) \(Shown.text(recipe.logicalID))=image.tar")
     }
     return try fetch(reference.description) { output in
       if ExternalCommand.locate("skopeo").isEmpty, let engine = try? engine() {
