@@ -228,6 +228,10 @@ const unsigned char *const tg_program_aws_schedules = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/schedules.py"
   , 0};
 
+const unsigned char *const tg_program_aws_cli = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/aws_cli.py"
+  , 0};
+
 const unsigned char *const tg_program_python_imports = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/python_imports.py"
   , 0};

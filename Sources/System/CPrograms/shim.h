@@ -61,6 +61,7 @@ extern const unsigned char *_Nonnull const tg_program_aws_extensions;
 extern const unsigned char *_Nonnull const tg_program_aws_resources;
 extern const unsigned char *_Nonnull const tg_program_aws_schedules;
 extern const unsigned char *_Nonnull const tg_program_python_imports;
+extern const unsigned char *_Nonnull const tg_program_aws_cli;
 extern const unsigned char *_Nonnull const tg_program_terraform_hcl_json;
 extern const unsigned char *_Nonnull const tg_program_aws_tables;
 extern const unsigned char *_Nonnull const tg_program_aws_table_definitions;

@@ -5,6 +5,7 @@ import shlex
 import shutil
 import venv
 
+from support.harness import ROOT
 from support.registries import BuildCase, wheel
 from support.serverless import Project, command, function, template
 from test_build import python
@@ -114,15 +115,16 @@ class Advice(Case):
         schema = {"TableName": "counters", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "BillingMode": "PAY_PER_REQUEST",
                   "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}
         arguments = ", ".join(f"{name}={value!r}" for name, value in schema.items())
-        script = f"import boto3\nboto3.resource('dynamodb').create_table({arguments}).put_item(Item={{'id': 'first'}})"
+        module = f"import boto3\ndef load(): boto3.resource('dynamodb').create_table({arguments}).put_item(Item={{'id': 'first'}})\n"
         files = project(Odd=resource("Serverless::SimpleTable", TableName="${self.name}"), Net=resource("EC2::VPC"),
                         Part=resource("EC2::Subnet"))
-        self.folder = self.enterContext(Project(files | {"set up.py": script}))
+        self.folder = self.enterContext(Project(files | {"set up.py": module + "load()", "db.py": module.replace("counters", "gauges")}))
         with self.start() as dev:
             self.assertIn('the table Odd has the name "${self.name}", which DynamoDB refuses', dev.process.output)
             self.assertRegex(dev.process.output, "skipped network resources of AWS::EC2, .*: Net, Part")
             self.assertEqual(self.probe("table('counters').scan()['Count']"), 0)
-            dev.wait_for("the items that this script writes")
+            self.probe("table('gauges').scan()['Count']")
+            dev.wait_for("created as in db.py\n")
         with self.start(*shlex.split(re.findall("this script writes, start with (.*)", dev.process.output)[0])):
             self.assertEqual(self.probe("table('counters').scan()['Count']"), 1)
 
@@ -239,11 +241,14 @@ class Packages(BuildCase):
         if shutil.which("aws", path="/usr/bin:/bin"):
             self.skipTest("this system has `aws`")
         wheel(self.wheels, "boto3", "1.99")
-        wheel(self.wheels, "awscli", "1.99", code="import json, sys\nprint('called with', json.dumps(sys.argv[1:]))\nsys.exit()")
+        # This wheel loads the real CLI from the tests' environment.
+        [packages] = ROOT.glob("var/test/venv/lib/*/site-packages")
+        wheel(self.wheels, "awscli", "1.99", code=f"import sys\nsys.path[0] = '{packages}'\ndel sys.modules['awscli']\nimport awscli")
         self.environment["PATH"] = "/usr/bin:/bin"
-        files = {"template.yaml": template(Hello=function()), "src/index.js": "", "json.py": "raise SystemExit('shadowed')"}
-        dev = self.serve(files, "--setup", "true && aws s3 mb 's3://a b'")
-        self.assertIn('called with ["s3", "mb", "s3://a b"]', dev.process.output)
+        script = "aws ssm put-parameter --no-cli-pager --name a --type String --value http://127.0.0.1:9/b\naws ssm get-parameter --name a"
+        files = {"template.yaml": template(Hello=function()), "src/index.js": "", "json.py": "raise SystemExit", "set up.sh": script}
+        dev = self.serve(files, "--setup", "sh 'set up.sh'")
+        self.assertIn('"Value": "http://127.0.0.1:9/b"', dev.process.output)
 
     def test_a_script_gets_boto3_unless_it_has_its_own(self):
         wheel(self.wheels, "boto3", "1.99")

@@ -1,4 +1,5 @@
 // Runs a command of `--setup`, which is usually the AWS CLI or a Python script that loads data.
+import CPrograms
 import Foundation
 import Functions
 import Runtime
@@ -56,15 +57,24 @@ public struct SetupCommand {
     return folder
   }
 
-  /// The shell command that runs the AWS CLI from the cache, if the command calls `aws` and PATH lacks it.
+  /// The shell command that runs the AWS CLI from the cache, if it is needed and PATH lacks it.
   private func absentCLI(_ context: BuildContext) throws -> String? {
-    let callsCLI: Bool = text.range(of: #"(^|[\s;&|(])aws\s"#, options: .regularExpression) != nil
-    guard callsCLI, ExternalCommand.locate("aws").isEmpty else { return nil }
+    guard ExternalCommand.locate("aws").isEmpty, callsCLI else { return nil }
     let builder: PythonBuilder = PythonBuilder(runtime: "python3", context: context)
-    let packages: String = try builder.install(["awscli"])
-    // The packages replace the current folder in the search path, so that no file of the project shadows a module.
-    let start: String = "import sys; sys.path[0] = sys.argv.pop(1); import runpy; runpy.run_module('awscli', run_name='__main__')"
-    return "exec " + [try builder.installer().python.executable, "-c", start, packages].map(ExternalCommand.quoted).joined(separator: " ")
+    let python: String = try builder.installer().python.executable
+    let arguments: [String] = [python, "-c", String(cString: tg_program_aws_cli), try builder.install(["awscli"])]
+    return "exec " + arguments.map(ExternalCommand.quoted).joined(separator: " ")
+  }
+
+  /// Whether the command calls `aws`, or a script or makefile that it names does.
+  private var callsCLI: Bool {
+    let quoted: [String] = text.components(separatedBy: CharacterSet(charactersIn: "'\""))
+    let words: [String] = quoted + quoted.flatMap { $0.components(separatedBy: CharacterSet(charactersIn: " \n;&|()")) }
+    let named: Set<String> = Set(words.map { $0 == "make" ? "Makefile" : $0 })
+    func hasCall(_ code: String?) -> Bool {
+      code?.range(of: #"(?<![\w./-])aws( +|["'], *["'])[a-z-]"#, options: .regularExpression) != nil
+    }
+    return hasCall(text) || named.contains { BuildFiles.isFile($0) && hasCall(BuildFiles.text($0)) }
   }
 
   /// A folder with boto3, if the command runs Python and `python3` lacks it. The hook searches it after Python's own packages.

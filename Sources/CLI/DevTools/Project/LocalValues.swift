@@ -147,7 +147,7 @@ struct LocalValues {
     let fileKey: Substring? = name.hasPrefix("file(") ? name.drop { $0 != ")" }.split { ":.".contains($0) }.last : nil
     guard isSetting(name) || fileKey != nil else { return nil }
     let word: String = (fileKey ?? name.drop { $0 != ":" }).lowercased().filter(\.isLetter)
-    if word.hasSuffix("region") { return region }
+    if fileKey == nil ? word.hasSuffix("region") : ["region", "awsregion"].contains(word) { return region }
     if ["awsaccountid", "accountid", "account"].contains(word) { return ExecuteAPISettings().account }
     // In a file, `environment` is usually a map of variables.
     guard fileKey == nil else { return nil }

@@ -93,3 +93,24 @@ def find(project: str) -> Iterator[tuple[str | None, Request, str]]:
                     index.pop("ProvisionedThroughput", None)
                 if "KeySchema" in shape:
                     yield name if re.fullmatch(r"[\w.-]+|\*-\w+-\*", name) else None, shape, os.path.relpath(file, project)
+
+
+def executed_code(text: str) -> str:
+    """The statements of a Python script, and the functions and classes that these call."""
+    body = ast.parse(text).body
+    defined = {node.name: node for node in body if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef))}
+    reached = [ast.unparse(node) for node in body if getattr(node, "name", "") not in defined]
+    for code in reached:
+        reached.extend(ast.unparse(defined.pop(name)) for name in re.findall(r"\b(\w+)\(", code) if name in defined)
+    return "\n".join(reached)
+
+
+def loading_step(project: str, file: str) -> str:
+    """Only the definition is taken from a script, although the script may also write the table's first items."""
+    path = pathlib.Path(project, file)
+    interpreter = {".py": "python", ".sh": "bash"}.get(path.suffix)
+    text = path.read_text("utf-8-sig", "replace") if interpreter and path.is_file() else ""
+    if not re.search(r"put[_-]item|batch[_-]write", executed_code(text) if interpreter == "python" else text):
+        return ""
+    command = shlex.quote(f"{interpreter} {shlex.quote(file)}")
+    return f"; it is empty, so if you need the items that this script writes, start with --reset --setup {command}"

@@ -10,13 +10,12 @@ import json
 import os
 import pathlib
 import re
-import shlex
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from ministack.services import dynamodb
 from settings import SETTINGS, current, warn
-from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
+from table_definitions import FILES_MAX, UNREADABLE, Request, find, loading_step, sources
 
 # Marks a table's record in the server's state, so that it survives a restart.
 INFERRED: str = "_has_inferred_key"
@@ -64,22 +63,9 @@ def create_as_defined(table: str) -> None:
     with contextlib.suppress(LookupError, *UNREADABLE):
         if dynamodb._create_table({**shape, "TableName": table, "BillingMode": "PAY_PER_REQUEST"})[0] == 200:
             dynamodb._tables[table][INFERRED] = defined_name is None
-            warn(f"no template creates the table {table}, so it is created as in {file}{loading_step(file)}")
+            warn(f"no template creates the table {table}, so it is created as in {file}{loading_step(SETTINGS['project'], file)}")
             return
     warn(f"the definition of the table {table} in {file} is invalid; correct it, or declare the table in a template for --resources")
-
-
-def loading_step(file: str) -> str:
-    """Only the definition is taken from a script, although the script may also write the table's first items."""
-    path = pathlib.Path(SETTINGS["project"], file)
-    interpreter = {".py": "python", ".sh": "bash"}.get(path.suffix)
-    text = path.read_text("utf-8", "replace") if interpreter and path.is_file() else ""
-    writes_items = re.search(r"put[_-]item|batch[_-]write", text)
-    is_application = re.search(r"def \w*handler\(|@\w+\.(route|get|post)\(", text)
-    if not writes_items or is_application:
-        return ""
-    command = shlex.quote(f"{interpreter} {shlex.quote(file)}")
-    return f"; it is empty, so if you need the items that this script writes, start with --reset --setup {command}"
 
 
 def table_reference(name: ast.expr) -> str:
