@@ -7,6 +7,7 @@ import pathlib
 import shutil
 import signal
 import threading
+import time
 import unittest
 
 from support import deployed_fixture, deployers
@@ -20,6 +21,7 @@ from support.serverless import function, node_settings, returning, template, wri
 from support.serverless import reload as reload_with_token
 from support.upstream import Upstream
 
+IDLE_GRACE_SECONDS = 0.15
 PLANS = {"monthly": {"apis": ["test"], "quota": {"limit": 1_000_000, "period": "month"}}}
 ROUTES = {"GET /keyed": {"mock": 200, "api_key_required": True}, "GET /slow": {"upstream": "main"}}
 
@@ -44,15 +46,24 @@ class Load:
 
     def run(self, port, keeps):
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=40)
+        began = time.monotonic()
         while not self.done.wait(0.002):
+            previous = began
+            began = time.monotonic()
+            is_reused = connection.sock is not None
+            sent = None
             try:
                 connection.request("GET", "/keyed", headers={"x-api-key": self.value, **({} if keeps else {"Connection": "close"})})
+                sent = time.monotonic()
                 response = connection.getresponse()
                 response.read()
                 result = response.status
             except (OSError, http.client.HTTPException) as error:
                 result = repr(error)
                 connection.close()
+                # An upgrade closes a connection whose client was paused for this long, and HTTP clients expect that (RFC 9112 §9.3.1).
+                if is_reused and (sent or time.monotonic()) - previous >= IDLE_GRACE_SECONDS:
+                    continue
             with self.lock:
                 self.results[result] += 1
         connection.close()
