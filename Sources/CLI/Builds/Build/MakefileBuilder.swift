@@ -25,7 +25,10 @@ struct MakefileBuilder {
         ["make", "-f", makefile, "build-" + source.id], in: working ?? scratch.path, adding: ["ARTIFACTS_DIR": output])
       if let python { command.environment["PATH"] = BuildFiles.parent(python.executable) + ":" + (command.environment["PATH"] ?? "") }
       if let go = try nativeGo() { command.environment["PATH"] = go + ":" + (command.environment["PATH"] ?? "") }
-      try withExtendedLifetime(scratch) { _ = try context.run(command) }
+      let sources: [String] = [project, makefile].map {
+        BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames.union(["target"]))
+      }
+      try withExtendedLifetime(scratch) { _ = try context.rememberingFailure(identity + sources) { try context.run(command) } }
       if working != nil { context.acceptOwnEdits() }
       guard !BuildFiles.names(in: output).isEmpty else { throw FunctionError("its target has put no file into $(ARTIFACTS_DIR)") }
       return []
