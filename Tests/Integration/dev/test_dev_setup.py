@@ -88,9 +88,14 @@ class InferredKeys(Case):
 class Advice(Case):
     def test_the_command_for_a_table_has_its_whole_key(self):
         dev = self.serve(project() | {"models.py": MODELS, "calls.py": "key = {'a': a, 'b': b}\ntable.get_item(Key=key)\n" * 2})
+        key = "KeySchema=[dict(AttributeName='id', KeyType='HASH')], AttributeDefinitions=[dict(AttributeName='id', AttributeType='S')]"
+        self.probe("[table('checked').wait_until_not_exists(), table('checked').meta.client.create_table("
+                   f"TableName='checked', BillingMode='PAY_PER_REQUEST', {key})][0]")
         for name in ("sales", "other"):
             self.probe(f"table('{name}').load()", 500)
-        dev.wait_for("that key is incomplete: replace KEY")
+        dev.wait_for("warning: the code uses the table other,")
+        self.assertIn("that key is incomplete: replace KEY", dev.process.output)
+        self.assertNotIn("warning: the code uses the table checked,", dev.process.output)
         self.probe("table('third').put_item(Item={'day': 1, 'tags': [], 'name': 'a'})", 500)
         dev.wait_for("attributes include day (N), name (S)")
         [advised] = shlex.split(re.findall("warning: .* table sales,.* --setup (.*)", dev.process.output)[0])

@@ -31,6 +31,7 @@ from ministack.core import persistence  # noqa: E402
 from ministack.services import cognito, lambda_svc, s3, secretsmanager, ses, sqs  # noqa: E402
 
 SAVE_SECONDS: int = 5
+CREATION_SECONDS: int = 2
 # What a response says if a resource does not exist, the resource's kind, and the request's member that names it.
 ABSENCES: list[tuple[bytes, str, str]] = [
     (b"ResourceNotFound", "table", "TableName|RequestItems"), (b"NonExistentQueue|QueueDoesNotExist", "queue", "QueueUrl|QueueName"),
@@ -276,6 +277,15 @@ def absent_resource(host: str, path: str, target: bytes, request: bytes, respons
     return "misnamed" if is_misnamed else "", f"the code uses the {kind} {address}, which does not exist; {step}"
 
 
+def warn_unless_created(request: bytes, obstacle: str) -> None:
+    """Code and set-up scripts often check for a table just before they create it."""
+    def check() -> None:
+        if not any(json.dumps(name).encode() in request for name in tables.existing()):
+            warn(obstacle)
+
+    asyncio.get_running_loop().call_later(CREATION_SECONDS, check)
+
+
 def lacks_service(scope: dict[str, Any], service: str) -> bool:
     """MiniStack passes a call that it does not recognize to S3, whose response would mislead."""
     headers = {name.decode(): value.decode("latin-1") for name, value in scope["headers"]}
@@ -332,8 +342,11 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
             reason = re.search(rb'(?i)(?:"message": ?"|<Message>)([^"<]+)', message.get("body", b""))
             if signed and reason and fields.get(b"user-agent", b"").startswith(b"AmazonAPIGateway_"):
                 warn(f"{signed[1]} refused a route's call: {reason[1][:300].decode(errors='replace')}; check the request and its mapping")
-        if obstacle:
+        if obstacle and fields.get(b"x-amz-target", b"").endswith(b".DescribeTable"):
+            warn_unless_created(request, obstacle)
+        elif obstacle:
             warn(obstacle)
+        if obstacle:
             # tidegate_services.py reads this, so that a hint agrees with the warning.
             field = urllib.parse.quote(f"{kind}:{obstacle[:2000]}", errors="replace")
             heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", field.encode())]
