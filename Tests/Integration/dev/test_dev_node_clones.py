@@ -60,7 +60,8 @@ class NodeClones(BuildCase):
         dev = self.serve({"template.yaml": template(Hello=function()), "src/index.ts": importing("left"),
                           "package.json": {"dependencies": {"left": "1"}, "devDependencies": {"linter": "1"}}})
         self.assert_body(dev, "left@1.0.0")
-        steps = {"linter": "package.json lists it", "left/part": "the package lacks", "@a/b/c": "add @a/b to", "./Word": "create or"}
+        steps = {"linter": "package.json lists it", "left/part": "the package lacks", "@a/b/c": "add @a/b to", "./Word": "create or",
+                 "@/generated/client": "if that is Prisma's client"}
         for name, step in steps.items():
             write(self.folder, {"src/index.ts": importing(name)})
             self.assertIn(f"index.ts:1:19: cannot find {name}; {step}", dev.get("/hello").body.decode())

@@ -113,7 +113,8 @@ struct Bundler {
           }
           try run(options + Set(absent.map { "--external:" + $0.name }))
           let list: String = Shown.text(Set(own.map(\.package)).subtracting(listed).sorted().joined(separator: ", "))
-          if list.isEmpty { return }
+          // After a failed installation, which has its own warning, any listed package may be the one that brings these.
+          if list.isEmpty || installed.isEmpty && !listed.isEmpty { return }
           let step: String = "add those that you use to package.json, unless a layer has them"
           context.progress("warning: \(Shown.text(BuildFiles.shown(entry))) is bundled without \(list); \(step)")
         }

@@ -188,11 +188,11 @@ struct PythonRequirements {
     }
   }
 
-  /// Whether the folder has packages whose versions neither the list nor a lock file names.
-  func leavesDependenciesOpen(in folder: String) -> Bool {
+  /// One of the packages in the folder whose versions neither the list nor a lock file names.
+  func unpinnedPackage(in folder: String) -> String? {
     let pinned: [String] = lines.filter { $0.contains("==") }.map(PythonRequirements.name) + ["setuptools", "pip", "wheel"]
     let isLocked: Bool = lines.contains { $0.hasPrefix("-c ") }
-    return !isLocked && !PythonRequirements.installed(in: folder).isSubset(of: pinned)
+    return isLocked ? nil : PythonRequirements.installed(in: folder).subtracting(pinned).min()
   }
 
   /// Only an installation shows what an extra needs. Poetry 1 does not lock the packaging tools.

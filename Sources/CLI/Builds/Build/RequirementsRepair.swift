@@ -43,9 +43,9 @@ struct RequirementsRepair {
       if case let needed = RequirementsRepair.undeclared(bounds, in: folder + packagesPath), !needed.isEmpty {
         context.note("warning: the versions in \(file) need \(needed.joined(separator: " ")); add that before you deploy")
       }
-      if let date, reportsOpenVersions, written.leavesDependenciesOpen(in: folder + packagesPath) {
+      if let date, reportsOpenVersions, let unpinned = written.unpinnedPackage(in: folder + packagesPath) {
         let isPinned: Bool = written.lines.allSatisfy { $0.hasPrefix("-") || $0.contains("==") }
-        let open: String = isPinned ? "the versions of indirect dependencies" : "versions"
+        let open: String = isPinned ? "the versions of indirect dependencies such as \(Shown.text(unpinned))" : "versions"
         let first: String = context.once(["open versions", date.day]) { file }
         let subject: String =
           file == first ? "\(file) leaves \(open) open, so it gets" : "other lists also leave versions open, so they get"

@@ -35,6 +35,9 @@ struct UnresolvedImport {
       return "\(Shown.text(location)) cannot find \(written); run the build of the package in \(Shown.text(BuildFiles.parent(folder)))"
     }
     let start: String = "\(Shown.text(location)) cannot find \(Shown.text(name)); "
+    if name.range(of: #"(^|/)(generated/(prisma|client)|\.prisma/client|prisma/generated)(/|$)"#, options: .regularExpression) != nil {
+      return start + "if that is Prisma's client, run `npx prisma generate`; otherwise generate it with the project's own script"
+    }
     if isPath { return start + "create or generate that file, or correct its path, including the case" }
     if installed.contains(package) { return start + "the package lacks that file, so build it or list a version that has it" }
     if listed.contains(package) { return start + "package.json lists it, so correct the failed installation above and start again" }
