@@ -96,6 +96,10 @@ const unsigned char *const tg_program_serverless_files = (const unsigned char[])
 #embed "../../CLI/Builds/Programs/serverless-files.cjs"
   , 0};
 
+const unsigned char *const tg_program_serverless_service = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/serverless-service.cjs"
+  , 0};
+
 const unsigned char *const tg_program_serverless_variable = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/serverless-variable.cjs"
   , 0};

@@ -28,6 +28,7 @@ extern const unsigned char *_Nonnull const tg_program_wsgi_handler;
 extern const unsigned char *_Nonnull const tg_program_serverless_sdk;
 extern const unsigned char *_Nonnull const tg_program_serverless_loader;
 extern const unsigned char *_Nonnull const tg_program_serverless_files;
+extern const unsigned char *_Nonnull const tg_program_serverless_service;
 extern const unsigned char *_Nonnull const tg_program_serverless_variable;
 extern const unsigned char *_Nonnull const tg_program_chalice_events;
 extern const unsigned char *_Nonnull const tg_program_zappa_template;

@@ -42,12 +42,14 @@ class NodeClones(BuildCase):
         dev = self.serve({
             "template.yaml": template(
                 Hello=function(CodeUri="build/hello", Handler="hello.handler"), Plain=function("/plain", CodeUri="code.zip"),
-                Deep=function("/deep", CodeUri=".", Handler="built/src/hello.handler"), Slip=function("/slip", CodeUri="plian")),
+                Deep=function("/deep", CodeUri=".", Handler="built/src/hello.handler"), Slip=function("/slip", CodeUri="plian"),
+                Nx=function("/nx", CodeUri=".", Handler="dist/apps/shop/main.handler")), "apps/shop/src/main.ts": importing("words"),
             "package.json": {"dependencies": {"words": "file:words"}}, "src/hello.ts": importing("words"),
             "words/package.json": {"name": "words", "version": "1.0.0", "main": "dist/index.js"},
             "words/src/index.ts": WORD, "plain/index.js": returning("plain"), "web/index.js": "render();"})
         self.assert_body(dev, "word")
         self.assert_body(dev, "word", "/deep")
+        self.assert_body(dev, "word", "/nx")
         self.assert_body(dev, "plain", "/plain")
         self.assertEqual(dev.get("/slip").status, 501)
         dev.wait_for("build/hello has not been built")

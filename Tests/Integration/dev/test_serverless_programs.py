@@ -95,7 +95,7 @@ class Programs(BuildCase):
         self.assertIn("sampled", output("--value", "env:NEEDED=1"))
 
     def test_samples_stand_for_absent_settings_under_dev_until_those_exist(self) -> None:
-        source = "import 'dotenv/config'; import {word} from './own'; import more from './more.json'; export default "
+        source = "process.loadEnvFile(); import {word} from './own'; import more from './more.json'; export default "
         files = {"serverless.ts": source + configuration("word + more.word + process.env.NEEDED.trim()"), "app.js": CODE,
                  "own.ts.example": "export const word: string = 'a';", ".env.example": "NEEDED=c",
                  "more.sample.json": '{\n  // A comment\n  "word": "b"}'}
@@ -344,6 +344,19 @@ class Services(BuildCase):
         self.assertRegex(dev.process.output, "`sns` event of app is skipped, because it is undefined; .*: TOPIC_ID")
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
+    def test_an_unset_variable_blocks_only_the_routes_of_its_authorizer(self) -> None:
+        program = f"const all = {configuration('`a-${process.env.OUTSIDE}`')}; all.plugins = ['serverless-auto-swagger'];"
+        program += "const authorizer = {name: 'outside', arn: process.env.OUTSIDE};"
+        program += "all.functions.app.events = [{http: {method: 'GET', path: 'a', summary: 'A', authorizer}}, {http: 'GET b', sqs: 'x'}];"
+        dev = self.serve({"serverless.js": program + "module.exports = all", "app.js": CODE})
+        self.assertEqual(dev.get("/dev/a").status, 501)
+        self.assert_body(dev, "a-undefined", "/dev/b")
+        for text in ("the authorizer's `arn` is empty", '"undefined": provider.environment.WORD;', "give that event its own list item"):
+            self.assertIn(text, dev.process.output)
+        self.assertNotIn("`summary`", dev.process.output)
+        write(self.folder, {"serverless.js": program.replace("GET b", "GET {b") + "module.exports = all"})
+        dev.wait_for("the path {b of app has a `{` without its `}`")
+
     def test_services_read_the_dotenv_file_beside_the_compose_file_first(self) -> None:
         word = "process.env.CODE + ' ${env:TOP} ${env:BOTH} ${env:OWN} ${env:GIVEN}'"
         self.environment["GIVEN"] = "shell"
@@ -355,7 +368,7 @@ class Services(BuildCase):
     def test_a_variable_from_a_program_warns_of_its_sample_and_of_empty_values(self) -> None:
         program = "require('dotenv').config(); exports.word = 'a' + process.env.TOKEN.trim();"
         dev = self.serve({"serverless.yml": service("${file(own.js):word}${file(parsed.js):TOKEN}"), "own.js": program, "app.js": CODE,
-                          "parsed.js": "module.exports = require('dotenv').config().parsed;", ".example.env": "TOKEN="})
+                          "parsed.js": "module.exports = require('dotenv').configDotenv().parsed;", ".example.env": "TOKEN="})
         self.assert_body(dev, "a")
         self.assertIn(".example.env is used", dev.process.output)
         self.assertIn("these variables are empty: TOKEN", dev.process.output)

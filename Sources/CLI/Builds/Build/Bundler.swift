@@ -35,10 +35,7 @@ struct Bundler {
       suffixes.map { BuildFiles.absolute(stem + $0, in: source.path) }.first { BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
     }
     let all: [String] = Bundler.typeScript + Bundler.javaScript
-    // A handler may name the output of tsc, which a fresh clone lacks.
-    let uncompiled: [String] = ["src", "."].map { folder in
-      handler.module.components(separatedBy: "/").map { Bundler.outputNames.contains($0) ? folder : $0 }.joined(separator: "/")
-    }
+    let uncompiled: [String] = Bundler.sources(ofOutput: handler.module, in: source.path)
     let named: String? = file(handler.module, all) ?? uncompiled.compactMap { file($0, Bundler.typeScript) }.first
     guard source.method == "esbuild" || file(handler.module, Bundler.javaScript) == nil && named != nil else {
       return nil
@@ -49,10 +46,22 @@ struct Bundler {
     }
     let match: String? = listed.first { $0 == named } ?? listed.first { Bundler.stem($0) == BuildFiles.name(handler.module) }
     guard let entry = match ?? listed.first ?? named else {
-      throw FunctionError("found no \(Shown.text(handler.module)).ts or .js in \(BuildFiles.shown(source.path)); correct its handler")
+      let step: String = uncompiled.isEmpty ? "correct its handler" : "run the project's build, or correct its handler"
+      throw FunctionError("found no \(Shown.text(handler.module)).ts or .js in \(BuildFiles.shown(source.path)); \(step)")
     }
     (self.entry, self.source, self.handler, self.context) = (entry, source, handler, context)
     otherEntries = listed.filter { Bundler.stem($0) != Bundler.stem(entry) }
+  }
+
+  /// The likely sources of a module that names the output of a compiler, which a fresh clone lacks.
+  private static func sources(ofOutput module: String, in folder: String) -> [String] {
+    let parts: [String] = module.components(separatedBy: "/")
+    guard parts.contains(where: outputNames.contains) else { return [] }
+    let fromTSC: [String] = ["src", "."].map { home in parts.map { outputNames.contains($0) ? home : $0 }.joined(separator: "/") }
+    // Nx and Nest build `apps/shop/src/main.ts` into `dist/apps/shop/main.js`, below the root of their workspace.
+    let project: String = parts.dropLast().filter { !outputNames.contains($0) }.joined(separator: "/")
+    let home: String = project.isEmpty || folder.hasSuffix("/" + project) ? "." : project
+    return fromTSC + ["\(home)/src/\(BuildFiles.name(module))"]
   }
 
   /// A production bundle contains the AWS SDK, because a node has none.

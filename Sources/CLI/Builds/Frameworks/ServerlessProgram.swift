@@ -65,6 +65,7 @@ public struct ServerlessProgram {
   private static let scripts: [String: String] = [
     "serverless-loader.cjs": String(cString: tg_program_serverless_loader),
     "serverless-files.cjs": String(cString: tg_program_serverless_files),
+    "serverless-service.cjs": String(cString: tg_program_serverless_service),
     "serverless-variable.cjs": String(cString: tg_program_serverless_variable),
   ]
   private static let timeoutSeconds: Int = 120
@@ -129,7 +130,9 @@ public struct ServerlessProgram {
       let parts: [String] = [String(failure.prefix(1_000))] + steps.compactMap { $0 }
       throw FunctionError(TerminalText.singleLine(parts.joined(separator: "; ")))
     }
-    if let advice = report.advice { context.progress("  It " + advice) }
+    if let advice = report.advice {
+      context.progress("  It " + advice + (report.dotEnvAdvice(above: folder).map { "; " + $0 } ?? ""))
+    }
     try BuildFiles.write(BuildManifest().text, to: output + "/" + BuildManifest.fileName)
     let inputs: [String] = report.files + report.variables.map { BuildContext.variablePrefix + $0 }
     guard !report.absent.isEmpty, let session = context.sessionFolder else { return inputs }

@@ -9,6 +9,7 @@ const { pathToFileURL } = require('url');
 const util = require('util');
 const vm = require('vm');
 const { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stem } = require('./serverless-files.cjs');
+const { checkService } = require('./serverless-service.cjs');
 const { evaluateVariable } = require('./serverless-variable.cjs');
 
 const [entry, output, esbuild] = process.argv.splice(2, 3, 'package');
@@ -46,6 +47,10 @@ for (const name of ['readFileSync', 'existsSync', 'readdirSync', 'readFile', 're
     return isJSON ? original(sample, 'utf8').replace(/("(?:[^"\\\n]|\\.)*"?)|\/\/.*/g, '$1') : original(sample, ...rest);
   };
 }
+
+// Node.js reads that file without `fs`.
+const loadEnvFile = process.loadEnvFile;
+process.loadEnvFile &&= (file = '.env') => (fs.existsSync(String(file)) ? loadDotenv({ path: String(file) }) : loadEnvFile(file));
 
 process.env = new Proxy(environment, {
   get(target, name) {
@@ -203,6 +208,14 @@ function loadDotenv({ path: names = '.env', override = false } = {}) {
   return { parsed };
 }
 
+function dotenvStandIn() {
+  const parse = (text) => util.parseEnv(String(text));
+  const needsPackage = () => {
+    throw lackOfPackage("it needs the package dotenv; install the project's packages");
+  };
+  return { config: loadDotenv, configDotenv: loadDotenv, parse, populate: needsPackage, decrypt: needsPackage };
+}
+
 // A configuration often imports handlers, and so their packages, without using them. A stand-in fails as soon as its value is needed.
 function standIn(error, isModule = false) {
   const fail = () => {
@@ -228,7 +241,7 @@ Module._load = (name, ...rest) => {
     return load.call(Module, name, ...rest);
   } catch (error) {
     if (error?.absentPackage !== name) throw error;
-    if (util.parseEnv && name === 'dotenv') return { config: loadDotenv, parse: (text) => util.parseEnv(String(text)) };
+    if (util.parseEnv && name === 'dotenv') return dotenvStandIn();
     if (util.parseEnv && name === 'dotenv/config') return loadDotenv();
     if (!environment.TIDEGATE_PACKAGES_FAILED) throw error;
     absent.add(name);
@@ -278,43 +291,9 @@ for (const suffix of ['.js', ...TYPESCRIPT, '.mjs', '.cjs']) {
 
 // ---- The result.
 
-function checkService(result) {
-  const keys = ['service', 'provider'];
-  if (!keys.some((key) => key in result)) throw new Error('its default export or `module.exports` needs `service` and `provider`');
-  for (const key of keys) if (!result[key]) throw new Error(`give \`${key}\` a value in the object that it exports`);
-  // Without a type check, an import that matches no export is undefined, and JSON omits it.
-  const names = Object.keys(result.functions ?? {});
-  const lost = names.filter((name) => result.functions[name] === undefined);
-  const step = 'unless that is intended, check that each import matches its export, default or named';
-  if (lost.length) warnings.add(`these functions are undefined: ${lost.join(', ')}; ${step}`);
-  for (const owner of [result.provider, ...Object.values(result.functions ?? {})]) omitUndefinedReferences(owner?.environment);
-  if (environment.TIDEGATE_DEVELOPMENT) for (const name of names) omitUndefinedEvents(name, result.functions[name]);
-}
-
 function variableStep() {
   const unset = unsetVariables((each) => environment[each] === undefined).slice(0, 20).join(', ');
   return unset ? `pass --value env:NAME=VALUE for the one of these that it reads: ${unset}` : 'give it a value';
-}
-
-// JSON would turn `{ sns: undefined }` into an empty map. A route is kept, because another route could answer in its place.
-function omitUndefinedEvents(name, settings) {
-  if (!Array.isArray(settings?.events)) return;
-  settings.events = settings.events.filter((event) => {
-    const [type, ...others] = Object.keys(event ?? {});
-    if (!type || others.length || event[type] !== undefined || /^(http|websocket)/.test(type)) return true;
-    warnings.add(`the \`${type}\` event of ${name} is skipped, because it is undefined; ${variableStep()}`);
-    return false;
-  });
-}
-
-// JSON omits a variable that is undefined, but would turn `{ Ref: undefined }` into an empty map.
-function omitUndefinedReferences(values) {
-  for (const [name, value] of Object.entries(values ?? {})) {
-    const [key, ...others] = Object.keys(value ?? {});
-    if (others.length || !/^(Ref$|Fn::)/.test(key) || value[key] !== undefined || !environment.TIDEGATE_DEVELOPMENT) continue;
-    values[name] = undefined;
-    warnings.add(`functions run without ${name}, because its ${key} is undefined; ${variableStep()}`);
-  }
 }
 
 // Only those that the project's own files name.
@@ -334,7 +313,7 @@ async function evaluateService() {
   const exported = await require(entry);
   const value = await (exported?.default ?? (exported?.service ? exported : (written ?? exported)));
   const result = typeof value === 'function' ? await value() : value;
-  if (!result?.services) checkService(Object(result));
+  if (!result?.services) checkService(Object(result), { warn: (text) => warnings.add(text), step: variableStep });
   return result;
 }
 

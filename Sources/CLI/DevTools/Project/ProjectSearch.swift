@@ -87,7 +87,7 @@ struct ProjectSearch {
     let folders: [String] = ProjectTree.folders(below: ".").paths
     // This check is much cheaper than reading the templates.
     let found: [String] = folders.dropFirst().flatMap { folder in names.map { folder + $0 } }
-      .filter { BuildFiles.exists($0) && !files.contains($0) && !Candidate.isStray($0) }
+      .filter { BuildFiles.exists($0) && !files.contains($0) && !Candidate.isStray($0) && !ProjectSearch.isCompiled($0, from: files) }
     // A program without a provider is a part that another one imports.
     let whole: [String] = found.filter { !TemplateFile.isProgram($0) || BuildFiles.text($0)?.contains("provider:") == true }
     return (whole.isEmpty ? [] : alternatives(to: files).filter(whole.contains)) + TerraformModule.rootsWithAPI(among: folders)

@@ -44,6 +44,8 @@ struct ServerlessKeys {
   let expansion: Expansion
   /// A key that only sounds like a protection may then belong to a plug-in, which is reported by itself.
   let hasUnknownPlugins: Bool
+  /// Those that a listed plug-in reads in a route. That plug-in has its own warning.
+  let documentationKeys: [String]
 
   /// Warns of unknown keys.
   /// - Returns: doubts if the map is unresolved, or if an unknown key could be a protection.
@@ -70,8 +72,9 @@ struct ServerlessKeys {
         hint.isEmpty && (hasUnknownPlugins || value.origin?.pointer.tokens.count == 1 && !Section.provider.names.contains(name))
       if isLikeOne && !ProtectionSigns.isOff(value) || !isFree && holdsProtection(value) {
         doubts += expansion.unenforced(name, at: value.origin, message)
-      } else {
-        expansion.warn(at: value.origin, message + "; it is ignored")
+      } else if !documentationKeys.contains(name) || !["http", "httpApi"].contains(where: path.hasSuffix) {
+        let isEvent: Bool = section.names.isEmpty && ["schedule", "sqs", "sns", "s3", "stream", "http", "httpApi"].contains(name)
+        expansion.warn(at: value.origin, message + "; it is ignored" + (isEvent ? ", so give that event its own list item" : ""))
       }
     }
     return doubts

@@ -25,6 +25,12 @@ struct ServerlessPlugins {
 
   var bundles: Bool { ServerlessPlugins.bundlers.contains(where: has) }
 
+  /// The keys of a route that only describe it in a generated document.
+  var routeKeys: [String] {
+    let names: String = "summary description swaggerTags bodyType responseData responses consumes produces exclude headerParameters"
+    return has("auto-swagger") ? names.words() + ["queryStringParameters"] : []
+  }
+
   init(_ entries: [Node], in expansion: Expansion) {
     for entry in entries where !entry.isNull {
       let full: String = entry.text ?? "plugins"

@@ -39,7 +39,7 @@ final class ServerlessService {
     (self.expansion, variables) = (expansion, ServerlessVariables(expansion))
     plugins = ServerlessPlugins(variables.plugins, in: expansion)
     root = plugins.replacingPseudoParameters(in: variables[])
-    keys = ServerlessKeys(expansion: expansion, hasUnknownPlugins: plugins.hasUnknown)
+    keys = ServerlessKeys(expansion: expansion, hasUnknownPlugins: plugins.hasUnknown, documentationKeys: plugins.routeKeys)
     (name, stage) = (variables.service, variables.stage)
   }
 
@@ -182,6 +182,10 @@ final class ServerlessService {
         return nil
       }
       let others: Node = Node(.map(entry.members.filter { $0.name != type }))
+      if route != nil, let path = value.asRoute["path"].knownText, path.count(where: { $0 == "{" }) > path.count(where: { $0 == "}" }) {
+        reject(value, "the path \(Shown.text(path)) of \(Shown.text(function)) has a `{` without its `}`; add that")
+        return nil
+      }
       if route == nil, type != "alb" { doubts += keys.strayProtections(in: entry) }
       for (key, stray) in others.members where route == nil {
         expansion.warn(at: stray.origin, "`\(Shown.text(key))` has no effect beside `\(Shown.text(type))`; indent it under that key")
