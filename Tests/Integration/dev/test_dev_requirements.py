@@ -74,6 +74,32 @@ class BrokenEntries(BuildCase):
                           "src/edited/__init__.py": "VERSION = 'kept'", "src/edited/slow.py": ""})
         self.assert_body(dev, "1.0 mine kept")
 
+    def test_a_package_in_src_gets_the_entries_that_it_imports_from_another_list(self) -> None:
+        with zipfile.ZipFile(self.wheels / "space.part-1.0-py3-none-any.whl", "w") as archive:
+            archive.writestr("space/part.py", "VERSION = 'dotted'")
+            archive.writestr("space.part-1.0.dist-info/METADATA", "Metadata-Version: 2.1\nName: space.part\nVersion: 1.0\n")
+            archive.writestr("space.part-1.0.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n")
+            archive.writestr("space.part-1.0.dist-info/RECORD", "")
+        code = "from space.part import VERSION\ndef handler(*_): return {'statusCode': 200, 'body': VERSION}\ndef late(*_):\n import top"
+        functions = {name: python("/" + name, CodeUri=".", Handler="shop.api." + name) for name in ("handler", "late")}
+        dev = self.serve({"template.yaml": template(**functions), "src/shop/api.py": code, "load_test.py": "import top",
+                          "requirements-dev.txt": "space.part==1.0\ntop"})
+        self.assert_body(dev, "dotted", "/handler")
+        self.assertIn("the handler's package is taken from src/shop", dev.process.output)
+        self.assertEqual(dev.get("/late").status, 500)
+        dev.wait_for("requirements-dev.txt lists it")
+
+    def test_zappa_gets_its_locked_setuptools_and_an_unlisted_flask(self) -> None:
+        wheel(self.wheels, "zappa", "1.0", code="import flask, setuptools\nraise ValueError(flask.VERSION + ' ' + setuptools.VERSION)")
+        for name, version in (("flask", "3.0"), ("setuptools", "80.0"), ("setuptools", "84.0")):
+            wheel(self.wheels, name, version)
+        files = {"zappa_settings.json": {"dev": {"app_function": "app.app"}}, "app.py": "import flask", "boto3.py": ""}
+        locked = {"flask": "3.0", "setuptools": "84.0", "zappa": "1.0"}
+        lock = {"pyproject.toml": '[project]\nname = "shop"\nversion = "1"\ndependencies = ["zappa", "flask"]',
+                "uv.lock": "".join(f'[[package]]\nname = "{name}"\nversion = "{version}"\n' for name, version in locked.items())}
+        for more, text in (({}, "ValueError: 3.0 80.0"), (lock, "ValueError: 3.0 84.0")):
+            self.assertIn(text, command("dev", folder=self.project(files | more), environment=self.environment).stderr)
+
     def test_a_malformed_url_is_shown_without_its_password(self) -> None:
         output = self.serve_list("top https://ada:hunter2@127.0.0.1/top.whl").process.output
         self.assertIn("Invalid requirement: top https://***@127.0.0.1/top.whl", output)

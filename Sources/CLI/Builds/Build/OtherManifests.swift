@@ -23,6 +23,10 @@ struct OtherManifests {
 
   private var context: BuildContext { builder.context }
 
+  static func exist(in context: BuildContext) -> Bool {
+    ProjectCommands.of(context).files.contains { $0.range(of: manifestPath, options: .regularExpression) != nil }
+  }
+
   /// The manifests, from the root down, each with its words in the form of `stem`.
   private var files: [(path: String, stems: Set<String>)] {
     context.once(["manifests"]) {
@@ -142,14 +146,17 @@ struct OtherManifests {
     var found: [PythonRequirements] = []
     for var list in manifests(mentioning: wanted) {
       list.removeDevelopmentTools()
-      let names: [String] = list.names.filter { wanted.contains(OtherManifests.stem($0)) }
+      // The package `ruamel.yaml` is in the module `ruamel`.
+      let namespaces: [String] = list.lines.map { OtherManifests.stem(String($0.prefix { $0 != "." })) }
+      let entries = zip(list.names, namespaces).filter { wanted.contains(OtherManifests.stem($0)) || !$0.isEmpty && wanted.contains($1) }
+      let names: [String] = entries.map(\.0)
       // Hashes would demand the rest of the list.
       list.lines = list.lines.filter {
         PythonRequirements.namesSource($0) || $0.hasPrefix("-") || names.contains(PythonRequirements.name(in: $0))
       }
       .map { $0.components(separatedBy: " --hash")[0] }
       guard !names.isEmpty else { continue }
-      wanted.subtract(names.map(OtherManifests.stem))
+      wanted.subtract(names.map(OtherManifests.stem) + entries.map(\.1))
       found.append(list)
       warn(of: names, from: list.file)
     }

@@ -55,6 +55,7 @@ struct PythonBuilder {
     }
     let extra: [String] = (source.property("PackageFolders")?.arrayValue ?? []).compactMap(\.stringValue)
     product.packages = extra.map { BuildFiles.absolute($0, in: source.path) }.filter(BuildFiles.isFolder)
+    product.packages += sourceLayout(of: source.path, with: parts)
     guard source.property("SkipManifest") != true else { return product }
     if let skipped = source.property("SkippedPackages")?.arrayValue?.compactMap(\.stringValue) {
       product.packages += try PythonBuilder(runtime: runtime, context: context, skippedPackages: skipped).packages(in: folders)
@@ -90,6 +91,16 @@ struct PythonBuilder {
       product.packages += product.adapter
     }
     return product
+  }
+
+  /// The folder `src`, if only that has the handler's package. The project's own script copies the package when it deploys.
+  private func sourceLayout(of code: String, with package: [Substring]) -> [String] {
+    guard !context.isProduction, let top = package.first, !BuildFiles.exists("\(code)/\(top)"),
+      BuildFiles.isFolder("\(code)/src/" + package.joined(separator: "/"))
+    else { return [] }
+    let place: String = Shown.text(BuildFiles.shown("\(code)/src/\(top)"))
+    context.note("warning: the handler's package is taken from \(place); copy it into the function's top folder when you deploy")
+    return [code + "/src"]
   }
 
   /// The Serverless Dashboard adds the module `serverless_sdk` to the functions that it deploys.

@@ -13,8 +13,12 @@ public struct SourceText {
   public init(below folder: String, endings: [String] = [".py"]) {
     let skipped: Set<String> = BuildContext.generatedNames.union(["site-packages", "vendor", "tests", "test"])
     let paths: [String] = ((try? BuildFiles.list(folder, skipping: skipped))?.entries ?? []).map(\.path)
-    let sources: [String] = paths.filter { endings.contains(where: $0.hasSuffix) && !BuildFiles.name($0).hasPrefix("test_") }
+    let sources: [String] = paths.filter { endings.contains(where: $0.hasSuffix) && !SourceText.isTest(BuildFiles.name($0)) }
     files = sources.prefix(SourceText.filesMax).map { "\(folder)/\($0)" }
+  }
+
+  private static func isTest(_ name: String) -> Bool {
+    name.hasPrefix("test_") || name.hasSuffix("_test.py") || ["conftest.py", "locustfile.py"].contains(name)
   }
 
   /// Whether there is source, and all of it is searched.

@@ -191,8 +191,9 @@ struct FrameworkTools {
     if date != nil, extra == ["chalice"] { extra = ["chalice>=1.7"] }
     // Zappa imports pkg_resources without requiring it.
     if project.kind == .zappa, list?.lines.contains(where: { $0.hasPrefix("setuptools") || $0.contains("--hash") }) != true {
-      extra.append("setuptools<81")
+      extra.append(list?.constrains("setuptools") == true ? "setuptools" : "setuptools<81")
     }
+    if project.kind == .zappa, list == nil { extra += unlistedFrameworks() }
     // Chalice imports the application.
     if project.kind == .chalice || wrapsChalice, let boto3 = list == nil ? "boto3" : list?.matchingBoto3 { extra.append(boto3) }
     let installer: PythonInstaller = try builder.installer()
@@ -235,6 +236,14 @@ struct FrameworkTools {
       context.note("warning: \(error); it is installed without the project's own packages")
       return try repair.install(list.withUnbuiltLocals, dates: planned[0].dates, attempt: attempt)
     }
+  }
+
+  /// Zappa deploys its author's virtual environment, so a project needs no list of requirements. These are the frameworks that it adapts.
+  private func unlistedFrameworks() -> [String] {
+    guard !context.isProduction, !OtherManifests.exist(in: context) else { return [] }
+    let names: [String] = SourceText(below: project.folder).imports.intersection(["flask", "django"]).sorted()
+    for name in names { context.note("warning: the project has no requirements.txt, so \(name) is installed with Zappa; list it there") }
+    return names
   }
 
   /// The version that the project names. Otherwise that of its date or `python3`, unless `pyproject.toml` requires a newer one.

@@ -181,13 +181,16 @@ def module_advice(name: str, code: str) -> str:
     if archive and "TIDEGATE_LACKS_LAYER" not in os.environ and not holders(name, ROOT) and not unprefixed_import(name, code):
         command = f"uv pip install --python {sys.version_info[0]}.{sys.version_info[1]} --target . PACKAGE"
         return f"pack {name} into {archive} or a layer, because a zip file's requirements are not installed; `{command}` gets a package"
-    lines = [] if archive else lines_of(ROOT + "requirements.txt")
-    listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
-    if name.lower() in [each.replace("-", "_") for each in listed]:
+    listing = "(?im)^" + re.escape(name).replace("_", "[-_]") + r" *(?:[=<>~\[][^;\n]*)?$"
+    if not archive and re.search(listing, "".join(lines_of(ROOT + "requirements.txt"))):
         # The shell's own pip would install for another version of Python.
         command = f"uv pip install --python {sys.version_info[0]}.{sys.version_info[1]} -r requirements.txt --target ."
         step = f"with --code, run `{command}` in that folder; otherwise resolve the warning about that file above"
         return "requirements.txt lists it, but it was not installed; " + step
+    for folder, names in walk(PROJECT):
+        for file in [os.path.join(folder, each) for each in names if re.fullmatch(r".*requirements.+\.txt", each)]:
+            if re.search(listing, "".join(lines_of(file))):
+                return f"{os.path.relpath(file, PROJECT)} lists it; add it to the function's list, or follow any warning about it above"
     for folder in holders(name, ROOT):
         if folder != ROOT:
             inner = shown(folder)
