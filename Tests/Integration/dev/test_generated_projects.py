@@ -43,6 +43,19 @@ for path, target in ((NAME, python), ("typed", typed)):
     api.root.add_resource(path).add_method("GET", gateway.LambdaIntegration(target))
 app.synth()
 """.replace("RUNTIME", PYTHON)
+CDK_LOOK_UP = """
+import aws_cdk as cdk
+from aws_cdk import aws_apigateway as gateway, aws_lambda as functions, aws_s3, aws_ssm
+class Shop(cdk.Stack):
+    def __init__(self, scope, name):
+        super().__init__(scope, name, env=cdk.Environment(account="000000000000", region="us-east-1"))
+        bucket = aws_s3.Bucket.from_bucket_name(self, "Bucket", aws_ssm.StringParameter.value_from_lookup(self, "/shop/uploads"))
+        code = functions.Code.from_inline("exports.handler = async () => ({statusCode: 200, body: process.env.NAME});")
+        gateway.LambdaRestApi(self, "Api", handler=functions.Function(
+            self, "Hello", runtime=functions.Runtime.NODEJS_20_X, handler="index.handler", code=code,
+            environment={"NAME": bucket.bucket_name}, timeout=cdk.Duration.seconds(20)))
+app = cdk.App()
+"""
 CHALICE = """
 import os, chalice, bundled
 app = chalice.Chalice("shop")
@@ -123,6 +136,15 @@ class Tools(BuildCase):
         dev.wait_for("/prod/moved")
         self.assert_body(dev, "v1.0jobs", "/prod/moved")
         self.assert_only_files(files)
+
+    @full_only
+    def test_a_look_up_may_name_a_bucket_and_a_wrong_call_of_a_stack_is_named(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/cdk/venv")
+        files = {"cdk.json": {"app": "python app.py"}, "app.py": CDK_LOOK_UP + "Shop(app, 'Shop', 'extra')"}
+        done = command("dev", folder=self.project(files), environment=self.environment)
+        self.assertIn("make the call's arguments agree with `def __init__", done.stderr)
+        dev = self.serve(files | {"app.py": CDK_LOOK_UP + "Shop(app, 'Shop')\napp.synth()"})
+        self.assert_body(dev, "uploads", "/prod/")
 
     @full_only
     def test_chalice(self) -> None:

@@ -80,6 +80,10 @@ struct CDKGenerator {
         return result
       } catch  where tools.lastFailure?.absentModule == nil {
         if tools.lastFailure?.exception?.contains("got an unexpected keyword argument") == true { throw error }
+        if "\(error)".contains("dummy-value-for-"), tools.environment.updateValue("1", forKey: "TIDEGATE_DEFERS_LOOKUPS") == nil {
+          tools.context.progress("Trying again, with SSM parameters read after the synthesis")
+          continue
+        }
         let documented: [(String, String)] = documentedContext(in: tools.context) + sampledContext
         let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
         var added: [String: String] = [:]

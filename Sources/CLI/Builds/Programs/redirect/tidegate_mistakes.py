@@ -119,7 +119,9 @@ def signature_step(function: "Any", error: BaseException) -> str:
     if own_code.contains(code.co_filename):
         start = next(each for each in statements(code.co_filename) if each.lineno >= code.co_firstlineno)
         caller, line = last_line(error)
-        if not own_code.contains(caller.f_code.co_filename):
+        # A metaclass, such as that of the CDK's constructs, only passes on the arguments.
+        is_construction = (caller.f_code.co_name, code.co_name) == ("__call__", "__init__")
+        if not own_code.contains(caller.f_code.co_filename) and not is_construction:
             return f"make {quoted(code.co_filename, start)} take the arguments that {caller.f_globals['__name__']} passes in `{line[:80]}`"
         return f"make the call's arguments agree with {quoted(code.co_filename, start)}"
     parameters = [each.replace(annotation=each.empty, default=each.empty if each.default is each.empty else ...)
