@@ -1,9 +1,11 @@
 """The state machines and routes of the plug-in serverless-step-functions."""
 import json
 
+from support.harness import wait_until
 from support.serverless import command, write
 from test_dev_obstacles import HANDLER, service
-from test_dev_resources import Case
+from test_dev_resources import IDS, TABLE, Case, resource
+from test_dev_resources import project as probed
 
 CODE: str = """
 def handler(event, context): return {"seen": event}
@@ -30,6 +32,20 @@ def project(**machines: object) -> dict[str, object]:
     functions = {"say-it": {"handler": "index.handler", "events": [{"http": "GET hello"}]}}
     settings = {"plugins": plugins, "functions": functions, "stepFunctions": {"stateMachines": machines}}
     return {"serverless.yml": service() | settings, "index.py": HANDLER}
+
+
+class SAMStateMachines(Case):
+    def test_a_rule_among_the_events_starts_an_execution(self) -> None:
+        write_item = {"Type": "Task", "Resource": "arn:aws:states:::dynamodb:putItem", "End": True,
+                      "Parameters": {"TableName": "${Name}", "Item": {"id": {"S.$": "$.detail.id"}}}}
+        events = {"Ordered": {"Type": "EventBridgeRule", "Properties": {"Pattern": {"source": ["shop"]}}}}
+        flow = resource("Serverless::StateMachine", Definition={"StartAt": "write", "States": {"write": write_item}}, Events=events,
+                        DefinitionSubstitutions={"Name": {"Ref": "Table"}})
+        dev = self.serve(probed(Table=TABLE, Flow=flow))
+        self.probe("aws('events').put_events(Entries=[{'Source': name, 'DetailType': 'a', 'Detail': json.dumps({'id': name})} "
+                   "for name in ('other', 'shop')])")
+        wait_until(lambda: self.probe(IDS) == ["shop"], "the rule starts the state machine")
+        self.assertNotIn("is skipped", dev.process.output)
 
 
 class PluginStateMachines(Case):

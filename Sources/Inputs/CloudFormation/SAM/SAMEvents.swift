@@ -110,7 +110,7 @@ enum SAMEvents {
           resource.warn(
             at: entry,
             "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; \(advice)",
-            topic: SAMServiceEvents.topic(ofEvent: name, of: resource))
+            topic: SAMStateMachineEvents.topic(ofEvent: name, of: resource) ?? SAMServiceEvents.topic(ofEvent: name, of: resource))
           continue
         }
         guard let api = api(of: event, flavor, in: stack) else { continue }

@@ -21,8 +21,11 @@ struct SAMRoles {
   let owner: Resource
 
   static func add(to stack: Stack) {
-    guard stack.expansion.inputs.companionRoles != nil else { return }
     for resource in stack.allResources where !resource.existence.isFalse && !resource.isBound {
+      guard stack.expansion.inputs.companionRoles != nil else {
+        if resource.type == CompanionStateMachine.samType { SAMStateMachineEvents(machine: resource).add() }
+        continue
+      }
       let roles: SAMRoles = SAMRoles(owner: resource)
       if roles.needsRole { roles.addExecutionRole() }
       if resource.isFunction { roles.addTriggerPolicy(queues: stack.triggerQueues[resource.functionName] ?? []) }

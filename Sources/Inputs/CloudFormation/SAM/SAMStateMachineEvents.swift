@@ -1,4 +1,4 @@
-// Expands the schedules and rules among a state machine's events into resources for the companion stack.
+// Expands the schedules and rules among a state machine's events into resources for the companion stack, or for the local server.
 import Runtime
 
 struct SAMStateMachineEvents {
@@ -18,7 +18,16 @@ struct SAMStateMachineEvents {
   }
 
   static func expands(_ type: String, of resource: Resource) -> Bool {
-    canExpand(type, of: resource) && resource.expansion.inputs.companionRoles != nil
+    let inputs: TemplateInputs = resource.expansion.inputs
+    let isLocalRule: Bool = inputs.takesInventory && requiredProperties[type] == "Pattern"
+    return canExpand(type, of: resource) && (inputs.companionRoles != nil || isLocalRule)
+  }
+
+  /// Lets `dev` omit the warning about a skipped event once it has created that rule.
+  static func topic(ofEvent name: String, of resource: Resource) -> TemplateFinding.Topic? {
+    let type: String = resource.properties["Events"][name]["Type"].text ?? ""
+    let isRule: Bool = canExpand(type, of: resource) && requiredProperties[type] == "Pattern"
+    return isRule && !resource.expansion.inputs.isUploaded ? .unusedResources([resource.id + name]) : nil
   }
 
   func add() {
@@ -44,6 +53,8 @@ struct SAMStateMachineEvents {
   private func target(of name: String, _ given: Node, service: String) -> Node {
     var target: Node = Node(members: given.members.filter { SAMStateMachineEvents.targetProperties.contains($0.name) })
     target["Arn"] = ["Ref": Node(machine.localID)]
+    // The local server checks no roles.
+    guard machine.expansion.inputs.companionRoles != nil else { return target }
     target["RoleArn"] = given["RoleArn"].or(.arn(of: machine.localID + name + "Role"))
     var statements: [Node] = [SAMPolicies.allow(["states:StartExecution"], on: target["Arn"])]
     if case let queue = given["DeadLetterConfig"]["Arn"], !queue.isNull {
