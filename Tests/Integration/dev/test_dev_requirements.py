@@ -100,6 +100,19 @@ class BrokenEntries(BuildCase):
         for more, text in (({}, "ValueError: 3.0 80.0"), (lock, "ValueError: 3.0 84.0")):
             self.assertIn(text, command("dev", folder=self.project(files | more), environment=self.environment).stderr)
 
+    def test_a_locked_version_that_the_index_lacks_is_replaced_only_within_its_major_version(self) -> None:
+        wheel(self.wheels, "outer", "1.0", requires="top")
+        for name in ("top", "taken"):
+            wheel(self.wheels, name, "9.0")
+        locked = {"outer": "1.0", "top": "1.5", "taken": "1.0"}
+        dev = self.serve({
+            "template.yaml": template(Hello=python()), "src/index.py": versions("outer", "top"),
+            "src/pyproject.toml": '[project]\nname = "shop"\nversion = "1"\ndependencies = ["outer", "taken"]',
+            "src/uv.lock": "".join(f'[[package]]\nname = "{name}"\nversion = "{version}"\n' for name, version in locked.items())})
+        self.assert_body(dev, "1.0 1.0")
+        self.assertRegex(dev.process.output, "(?s)installed with another version of top than the locked one.*installed without taken")
+        self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
+
     def test_a_malformed_url_is_shown_without_its_password(self) -> None:
         output = self.serve_list("top https://ada:hunter2@127.0.0.1/top.whl").process.output
         self.assertIn("Invalid requirement: top https://***@127.0.0.1/top.whl", output)

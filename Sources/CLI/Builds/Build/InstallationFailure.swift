@@ -61,6 +61,13 @@ struct InstallationFailure {
 
   func lacksPackage(_ name: String) -> Bool { text.contains(" " + name + InstallationFailure.unpublishedSign) }
 
+  /// The package whose pinned release uv did not find, or else the entry that it could not resolve.
+  func unresolvedPackage(among names: [String]) -> String? {
+    guard text.contains("No solution found"), !isFromNetwork else { return nil }
+    let absent: String? = text.components(separatedBy: "no version of ").dropFirst().first.map(PythonRequirements.name)
+    return absent ?? culprit(among: names).map { names[$0] }.flatMap { lacksPackage($0) ? nil : $0 }
+  }
+
   /// Whether the index has no release for this entry at any date.
   func lacksRelease(of line: String) -> Bool {
     let lacksVersion: Bool = PythonRequirements.isPinned(line) && text.contains("no version of \(line.lowercased()) ")

@@ -188,13 +188,6 @@ struct PythonRequirements {
     }
   }
 
-  /// Whether a lock file or another file of constraints pins this package.
-  func constrains(_ package: String) -> Bool {
-    let files: [String] = lines.filter { $0.hasPrefix("-c ") }.map { String($0.dropFirst(3)) }
-    let texts: [String] = files.compactMap { BuildFiles.text($0.hasPrefix("file:") ? URL(string: $0)?.path ?? "" : $0) }
-    return texts.contains { ("\n" + $0).contains("\n\(package)==") }
-  }
-
   /// One of the packages in the folder whose versions neither the list nor a lock file names.
   func unpinnedPackage(in folder: String) -> String? {
     let pinned: [String] = lines.filter { $0.contains("==") }.map(PythonRequirements.name) + ["setuptools", "pip", "wheel"]

@@ -118,6 +118,10 @@ struct RequirementsRepair {
         {
           list.lines.removeAll { foreign.contains(PythonRequirements.name(in: $0)) }
           change = "without the packages for another system: " + foreign.map { Shown.text($0) }.joined(separator: ", ")
+        } else if let name = failure.unresolvedPackage(among: list.names), let lines = try PythonConstraints(list: list).loosening(name) {
+          list.lines = lines
+          change = "with another version of \(Shown.text(name)) than the locked one"
+          warnings[name] = "\(change), which the index lacks or which does not fit; check that it is the package you mean, and lock again"
         } else if let index = failure.culprit(among: list.names), !PythonRequirements.namesSource(list.lines[index]) {
           let name: String = list.names[index]
           let isAlwaysCompiled: Bool = failure.lacksTool && ForeignRequirements(list: list, date: nil).withoutWheel(among: [name]) != nil

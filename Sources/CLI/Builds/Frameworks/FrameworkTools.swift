@@ -191,7 +191,7 @@ struct FrameworkTools {
     if date != nil, extra == ["chalice"] { extra = ["chalice>=1.7"] }
     // Zappa imports pkg_resources without requiring it.
     if project.kind == .zappa, list?.lines.contains(where: { $0.hasPrefix("setuptools") || $0.contains("--hash") }) != true {
-      extra.append(list?.constrains("setuptools") == true ? "setuptools" : "setuptools<81")
+      extra.append(list.map(PythonConstraints.init)?.pins("setuptools") == true ? "setuptools" : "setuptools<81")
     }
     if project.kind == .zappa, list == nil { extra += unlistedFrameworks() }
     // Chalice imports the application.
