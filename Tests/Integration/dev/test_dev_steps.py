@@ -25,6 +25,11 @@ def fields(event):
 def query(event):
     if "page" not in event["queryStringParameters"]:
         pass
+def role(event):
+    claims = event["requestContext"]["authorizer"]["claims"]
+    role = claims.get("custom:role")
+    if role != "admin":
+        raise PermissionError(role)
 def variable(event):
     os.environ["ORDERS_TABLE"]
 def branch(event):
@@ -134,7 +139,9 @@ class ObservedSteps(BuildCase):
         self.assertEqual(dev.get("/Prod/table", [], "POST", BODY).body, b"tea")
         dev.get("/Prod/absent", [], "POST", BODY)
         dev.wait_for("on every path; also, because the table orders has no matching item")
-        for event, text in {'{"body": {"tenant": 1}}': "read event['body']['tenant']", "{}": "add tenant to its route's mapping"}.items():
+        signed_in = '{"resource": "/", "pathParameters": {"case": "role"}, "requestContext": {"authorizer": {"claims": {}}}}'
+        for event, text in {'{"body": {"tenant": 1}}': "read event['body']['tenant']", "{}": "add tenant to its route's mapping",
+                            signed_in: "add `--claim custom:role=VALUE` to"}.items():
             command("invoke", "Hello", "--payload", event, folder=self.folder, environment=self.environment)
             dev.wait_for(text)
 

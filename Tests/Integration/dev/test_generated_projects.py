@@ -143,7 +143,9 @@ class Tools(BuildCase):
         files = {"cdk.json": {"app": "python app.py"}, "app.py": CDK_LOOK_UP + "Shop(app, 'Shop', 'extra')"}
         done = command("dev", folder=self.project(files), environment=self.environment)
         self.assertIn("make the call's arguments agree with `def __init__", done.stderr)
-        dev = self.serve(files | {"app.py": CDK_LOOK_UP + "Shop(app, 'Shop')\napp.synth()"})
+        stacks = "if app.node.try_get_context('stage'): Shop(app, 'Shop')\napp.synth()"
+        dev = self.serve(files | {"app.py": CDK_LOOK_UP + stacks})
+        self.assertIn("so it gets --value context:stage=dev", dev.process.output)
         self.assert_body(dev, "uploads", "/prod/")
 
     @full_only

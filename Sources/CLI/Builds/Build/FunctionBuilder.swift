@@ -204,7 +204,8 @@ struct FunctionBuilder {
     } catch {
       let message: String = "cannot build \(Shown.text(source.id)): \(error)"
       guard !context.isProduction, runsUnbuilt || samOutput != nil else { throw FunctionError(message) }
-      context.note("warning: \(message); it runs from \(BuildFiles.shown(samOutput ?? source.path)) without this build")
+      let step: String = message.contains("Error 127") ? FailureAdvice.specificText(for: "\(error)").map { "; " + $0 } ?? "" : ""
+      context.note("warning: \(message)\(step); it runs from \(BuildFiles.shown(samOutput ?? source.path)) without this build")
       return BuildProduct(folder: samOutput)
     }
   }

@@ -35,7 +35,8 @@ struct UnpackagedSource {
     let candidates: [String] = named.isEmpty && UnpackagedSource.isOutput(code.path, in: context.root) ? nearest : named
     guard candidates.count == 1 else {
       let places: String = all.prefix(5).map { Shown.text(BuildFiles.shown($0)) }.joined(separator: " and ")
-      let step: String = "name its folder in the template, unless it belongs to another function"
+      let option: String = all.count == 1 ? ", or pass " + "\(ExternalCommand(["--code", code.id + "=" + BuildFiles.shown(all[0])]))" : ""
+      let step: String = "name its folder in the template\(option), unless it belongs to another function"
       if !all.isEmpty { context.note("warning: the module of \(Shown.text(handler)) is in \(places); \(step)") }
       return nil
     }

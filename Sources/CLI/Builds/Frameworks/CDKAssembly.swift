@@ -27,7 +27,7 @@ struct CDKAssembly {
   }
 
   private static let depthMax: Int = 8
-  private static let absenceStep: String =
+  static let absenceStep: String =
     "create the stack with your API before `app.synth()`, and its resources in the stack's constructor (`__init__` in Python)"
 
   let folder: String

@@ -86,15 +86,21 @@ struct CDKGenerator {
         }
         let documented: [(String, String)] = documentedContext(in: tools.context) + sampledContext
         let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
+        // An application may create the stack with its API only for a stage that the context names.
+        let lacksStack: Bool = "\(error)".hasSuffix(CDKAssembly.absenceStep)
+        let keys: [String] = lacksStack ? ToolFailure.contextKeys(in: read) : tools.lastFailure?.contextKeys ?? []
         var added: [String: String] = [:]
         var variables: [String: String] = [:]
         // Placeholders come last, because one for an optional setting changes the application.
         for hasPlaceholders in [false, project.takesSamples && stored.isEmpty] where added.isEmpty && variables.isEmpty {
           let local: DeploymentSettings = DeploymentSettings(project: project, hasPlaceholders: hasPlaceholders)
-          added = local.values(for: tools.lastFailure?.contextKeys ?? []).merging(documented) { $1 }.filter { values[at: $0.key] == .null }
+          added = local.values(for: keys).merging(documented) { $1 }.filter { values[at: $0.key] == .null }
           variables = local.values(for: tools.lastFailure?.suspectedVariables ?? []).filter { tools.environment[$0.key] == nil }
         }
-        if added.isEmpty, variables.isEmpty, stored.isEmpty { throw error }
+        if added.isEmpty, variables.isEmpty, stored.isEmpty {
+          let options: String = keys.filter { values[at: $0] == .null }.map { " --value context:\($0)=..." }.joined()
+          throw lacksStack && !options.isEmpty ? FunctionError("\(error); if the stacks depend on context, pass\(options)") : error
+        }
         assumed += added.map { "--value context:\($0)=\($1)" } + variables.map { "\($0)=\($1)" }
         assumed += stored.keys.filter { variables[$0] == nil }.map { $0 + " from its env file" }
         tools.context.progress("Trying again with \(list)")

@@ -54,6 +54,13 @@ struct ToolFailure {
   private var variables: [String] { names(ToolFailure.variablePattern) }
   var contextKeys: [String] { names(ToolFailure.contextPattern) }
 
+  /// The context that these source files read without a default.
+  static func contextKeys(in files: [String]) -> [String] {
+    var failure: ToolFailure = ToolFailure(folder: "/")
+    failure.files = Set(files)
+    return failure.contextKeys
+  }
+
   /// With those that the error demands or was traced to, and those with a default such as `YOUR_DOMAIN`.
   var suspectedVariables: [String] {
     let traced: [Substring] = (advice ?? "").components(separatedBy: "--env ").dropFirst().map { $0.prefix { $0 != "=" } }
@@ -163,6 +170,9 @@ struct ToolFailure {
     if !variables.isEmpty { steps.append("the code reads \(variables.joined(separator: ", ")), which you may need to pass with --env") }
     let keys: [String] = contextKeys.filter { environment["CDK_CONTEXT_JSON"]?.contains("\"\($0)\"") == false }
     if !keys.isEmpty { steps.append("it reads context without a value: pass" + keys.map { " --value context:\($0)=..." }.joined()) }
+    if keys.isEmpty, exception?.contains("context") == true, environment["CDK_CONTEXT_JSON"] != nil {
+      steps.append("to set context, pass --value context:KEY=VALUE")
+    }
     if !keys.isEmpty, exception?.contains("'NoneType' object") == true { steps.append("if it is a map, add it to cdk.json's context") }
     return steps.joined(separator: "; ")
   }

@@ -42,6 +42,20 @@ def field_step(file: str, check: ast.If) -> str:
     return f"because the request is incomplete, send the {' and the '.join(absent)}" if absent and is_request else ""
 
 
+def claim_step(file: str, check: ast.If) -> str:
+    """For a condition on the claims that an authorizer has passed on. A test token can have any."""
+    authorizer = (inputs.event_fields.get("requestContext") or {}).get("authorizer") or {}
+    condition = source(file, check)
+    code = " ".join([condition, *(source(*each) for each in suppliers(file, check, condition))])
+    names = dict.fromkeys(re.findall(r"""claims\w*(?:\.get\(|\[)["']([\w:.-]+)["']""", code))
+    if not names or not {"claims", "jwt"} & set(authorizer):
+        return ""
+    if "token_use" in names and re.search(r"""["']access["']""", condition):
+        return "because the code needs an access token, get one with `tidegate token --user ada --access-token`"
+    options = " ".join(f"--claim {name}=VALUE" for name in list(names)[:4])
+    return f"because the code checks the token's claims, add `{options}` to `tidegate token`"
+
+
 def dispatch_step(file: str, last: ast.If) -> str:
     """For the `else` of a chain that chooses by method. Its last condition says nothing about a request with another method."""
     event = inputs.event_fields
@@ -77,7 +91,7 @@ def guard(file: str, node: "Any") -> str:
             made = suppliers(file, each, lacking[1] or lacking[2]) if lacking else []
             cause = len(made) == 1 and lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
             cause = cause or route_step(source(*made[0]) if len(made) == 1 else source(file, each))
-            cause = cause or (field_step(file, each) if node in each.body else "")
+            cause = cause or (field_step(file, each) if node in each.body else "") or claim_step(file, each)
             if cause:
                 has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
                 return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
