@@ -46,6 +46,14 @@ class SAMStateMachines(Case):
                    "for name in ('other', 'shop')])")
         wait_until(lambda: self.probe(IDS) == ["shop"], "the rule starts the state machine")
         self.assertNotIn("is skipped", dev.process.output)
+        rules = "len(aws('events').list_rules()['Rules'])"
+        events["Ordered"]["Properties"] = {"Patern": {"source": ["shop"]}}
+        write(self.folder, probed(Table=TABLE, Flow=flow))
+        self.assertEqual(self.probe(f"[{rules}, {IDS}]"), [0, ["shop"]])
+        dev.wait_for("is skipped; give it a Pattern")
+        events["Ordered"]["Properties"] = {"Pattern": {"source": ["shop"]}}
+        write(self.folder, probed(Table=TABLE, Flow=flow))
+        self.assertEqual(self.probe(rules), 1)
 
 
 class PluginStateMachines(Case):

@@ -57,10 +57,22 @@ public final class LocalResources {
     return outcome
   }
 
-  /// Records, beside the server's data, the buckets to which `dev` adds notifications.
+  /// Records the buckets to which `dev` adds notifications.
   /// - Returns: the previous record.
-  public func exchangeConnectedBuckets(_ names: [String]) -> [String] {
-    let file: String = (aws.server.lockedFolder ?? aws.server.dataFolder) + "/connected-buckets"
+  public func exchangeConnectedBuckets(_ names: [String]) -> [String] { exchange(names, in: "connected-buckets") }
+
+  /// Deletes the rules that `dev` has created earlier and that are not among these. Other resources stay, because they hold data.
+  public func removeRules(besides current: [Outcome]) {
+    let keys: [String] = current.filter { $0.resource.type == "Events::Rule" }.compactMap { $0.resource.request["stack"]?.stringValue }
+    for key in exchange(keys.sorted(), in: "created-rules") where !keys.contains(key) {
+      outcomes[key] = nil
+      _ = try? aws.server.call("remove_rule", ["stack": .string(key)])
+    }
+  }
+
+  /// The record is beside the server's data.
+  private func exchange(_ names: [String], in record: String) -> [String] {
+    let file: String = (aws.server.lockedFolder ?? aws.server.dataFolder) + "/" + record
     let previous: [String] = (BuildFiles.text(file) ?? "").split(separator: "\n").map(String.init)
     if names != previous { try? BuildFiles.write(names.joined(separator: "\n"), to: file) }
     return previous

@@ -128,6 +128,7 @@ struct DevProject {
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
+    faults += stack.errorsUnseenByNode
     mistakes.merge(stack.inventory.mistakes) { $1 }
     for finding in stack.definition.findings {
       if case .missing(let name, _) = finding.kind, let warning = warning(aboutInvalidResourceOf: name) {

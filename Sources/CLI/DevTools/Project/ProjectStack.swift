@@ -64,6 +64,15 @@ struct ProjectStack {
     expanded = try ExpandedStack(settings, region: options.region, account: ExecuteAPISettings().account, takesInventory: true)
   }
 
+  /// After an error, functions get no local settings, because the node will refuse the template. It must not serve them without.
+  var errorsUnseenByNode: [String] {
+    let errors: [TemplateFinding] = definition.findings.filter(\.stopsDevelopment)
+    guard !errors.isEmpty,
+      let served = try? ExpandedStack(settings, region: options.region, account: ExecuteAPISettings().account, takesInventory: false)
+    else { return [] }
+    return served.definition.findings.contains(where: \.stopsDevelopment) ? [] : errors.map(\.commandLineDescription)
+  }
+
   /// Sets a value of a shared API. A web ACL that `dev` has waived for lack of its stage may be enforceable then.
   mutating func share(_ name: String, _ value: String) throws(DefinitionFileFault) {
     settings.values[name] = value

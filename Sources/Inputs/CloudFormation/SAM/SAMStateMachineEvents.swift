@@ -13,6 +13,8 @@ struct SAMStateMachineEvents {
 
   let machine: Resource
 
+  private var isLocal: Bool { machine.expansion.inputs.companionRoles == nil }
+
   static func canExpand(_ type: String, of resource: Resource) -> Bool {
     requiredProperties[type] != nil && !resource.isFunction && !resource.isBound
   }
@@ -34,11 +36,27 @@ struct SAMStateMachineEvents {
     for (name, event) in machine["Events"].members {
       guard let type = event["Type"].text, SAMStateMachineEvents.expands(type, of: machine) else { continue }
       let given: Node = event["Properties"]
-      machine.expansion.demand(event.allDoubts)
-      check(name, event, type: type)
+      if isLocal {
+        // A mistake in an event must not stop the rest of the template. The warning about the skipped event names it.
+        guard localProblem(ofRule: name) == nil else { continue }
+      } else {
+        machine.expansion.demand(event.allDoubts)
+        check(name, event, type: type)
+      }
       let target: Node = target(of: name, given, service: type == "ScheduleV2" ? "scheduler" : "events")
       if type == "ScheduleV2" { addSchedule(name, given, target: target) } else { addRule(name, given, target: target) }
     }
+  }
+
+  /// The step that lets `dev` create this event's rule. Nil if it can, and for any other kind of event.
+  func localProblem(ofRule name: String) -> String? {
+    guard SAMStateMachineEvents.topic(ofEvent: name, of: machine) != nil else { return nil }
+    let given: Node = machine["Events"][name]["Properties"]
+    if !given["Pattern"].isMap { return "give it a Pattern, as a map" }
+    if given["Enabled"].or("true").flag == nil { return "Enabled must be true or false" }
+    if !given["Input"].isNull, !given["InputPath"].isNull { return "remove either Input or InputPath" }
+    if given["Input"].isMap, Evaluator.call(in: given["Input"]) == nil { return "write Input as a string that holds JSON" }
+    return machine.template.resources[machine.localID + name] == nil ? nil : "rename it, because the logical id of its rule is taken"
   }
 
   private func check(_ name: String, _ event: Node, type: String) {
@@ -54,7 +72,7 @@ struct SAMStateMachineEvents {
     var target: Node = Node(members: given.members.filter { SAMStateMachineEvents.targetProperties.contains($0.name) })
     target["Arn"] = ["Ref": Node(machine.localID)]
     // The local server checks no roles.
-    guard machine.expansion.inputs.companionRoles != nil else { return target }
+    guard !isLocal else { return target }
     target["RoleArn"] = given["RoleArn"].or(.arn(of: machine.localID + name + "Role"))
     var statements: [Node] = [SAMPolicies.allow(["states:StartExecution"], on: target["Arn"])]
     if case let queue = given["DeadLetterConfig"]["Arn"], !queue.isNull {

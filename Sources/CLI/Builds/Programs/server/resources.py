@@ -216,6 +216,20 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
     raise RuntimeError(problem or "the server does not create resources of this type")
 
 
+def remove_rule(request: dict[str, str]) -> dict[str, str]:
+    [resource] = client("cloudformation").describe_stack_resources(StackName=request["stack"])["StackResources"]
+    bus, _, name = resource["PhysicalResourceId"].rpartition("|")
+    events = client("events")
+    place = {"EventBusName": bus or "default"}
+    with contextlib.suppress(events.exceptions.ResourceNotFoundException):
+        if targets := [each["Id"] for each in events.list_targets_by_rule(Rule=name, **place)["Targets"]]:
+            events.remove_targets(Rule=name, Ids=targets, **place)
+        events.delete_rule(Name=name, **place)
+    client("cloudformation").delete_stack(StackName=request["stack"])
+    settled_status(request["stack"])
+    return {}
+
+
 def lookup(request: dict[str, str]) -> dict[str, str]:
     """The value of a dynamic reference, such as `ssm:/shop/url` or `secretsmanager:login:SecretString:password`."""
     service, *parts = request["name"].split(":")
