@@ -201,7 +201,7 @@ class Programs(BuildCase):
             self.assertEqual(dev.process.output.count("$ make"), 1)
             self.assertIn("cannot build Common: exit code 2: no shelf==2 make", dev.process.output)
             self.assertRegex(dev.process.output, "warning: .*cannot build Worker: ")
-            write(folder, {"layer/Makefile": "build-Common:\n\t@absent-copier a b; exit $$?\n"})
+            write(folder, {"layer/Makefile": "build-Common:\n\tabsent-copier a b\n"})
             dev.wait_for("install absent-copier, and put it on PATH")
 
     def test_the_output_of_sam_build_is_used_until_the_source_is_edited(self) -> None:

@@ -113,6 +113,13 @@ class BrokenEntries(BuildCase):
         self.assertRegex(dev.process.output, "(?s)installed with another version of top than the locked one.*installed without taken")
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
+    def test_the_code_of_a_layer_gets_the_package_that_a_readme_installs(self) -> None:
+        layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}
+        dev = self.serve({"template.yaml": template(Hello=python(Layers=[{"Ref": "Common"}]), Common=layer),
+                          "src/index.py": versions("own"), "layer/python/own.py": "from top import VERSION",
+                          "README.md": "`pip install top==1.0 --target layer/python`"})
+        self.assert_body(dev, "1.0")
+
     def test_a_malformed_url_is_shown_without_its_password(self) -> None:
         output = self.serve_list("top https://ada:hunter2@127.0.0.1/top.whl").process.output
         self.assertIn("Invalid requirement: top https://***@127.0.0.1/top.whl", output)

@@ -30,6 +30,20 @@ def role(event):
     role = claims.get("custom:role")
     if role != "admin":
         raise PermissionError(role)
+def nested(event):
+    name = event.get("name")
+    if name:
+        return {}
+    else:
+        raise ValueError("no name")
+class Store:
+    def __init__(self):
+        self.rooms = 1
+def stale(event):
+    store = Store()
+    store.sessions
+def logged(event):
+    __import__("logging").getLogger().error("saved", order=1)
 def variable(event):
     os.environ["ORDERS_TABLE"]
 def branch(event):
@@ -130,7 +144,8 @@ class ObservedSteps(BuildCase):
                  "fields": "send the JSON field title and the JSON field price;", "query": "send the query parameter page",
                  "variable": "or read ORDER_TABLE if that is meant", "branch": "IndexError", "alert": "send the field 'colour'",
                  "other": "set the handler to other.main", "router": "its own: ANY /inner", "raw": "what it returns now as DATA",
-                 "renamed": "has status; rename it to statusCode", "bearer": "`token` is the whole header"}
+                 "renamed": "has status; rename it to statusCode", "bearer": "`token` is the whole header",
+                 "stale": "with rooms; use one of those, or set self.sessions in index.py", "logged": 'as in extra={"NAME"'}
         for case, text in steps.items():
             dev.get("/Prod/" + case, [("Authorization", "Bearer abc")], "POST", BODY)
             dev.wait_for(text)
@@ -139,8 +154,10 @@ class ObservedSteps(BuildCase):
         self.assertEqual(dev.get("/Prod/table", [], "POST", BODY).body, b"tea")
         dev.get("/Prod/absent", [], "POST", BODY)
         dev.wait_for("on every path; also, because the table orders has no matching item")
+        nested = '{"resource": "/", "pathParameters": {"case": "nested"}, "body": {"name": "Ada"}}'
         signed_in = '{"resource": "/", "pathParameters": {"case": "role"}, "requestContext": {"authorizer": {"claims": {}}}}'
         for event, text in {'{"body": {"tenant": 1}}': "read event['body']['tenant']", "{}": "add tenant to its route's mapping",
+                            nested: "nests the request, read event['body']['name']",
                             signed_in: "add `--claim custom:role=VALUE` to"}.items():
             command("invoke", "Hello", "--payload", event, folder=self.folder, environment=self.environment)
             dev.wait_for(text)

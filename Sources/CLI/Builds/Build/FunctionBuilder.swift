@@ -211,6 +211,10 @@ struct FunctionBuilder {
   }
 
   private func hasHandler(in folder: String) -> Bool {
+    if isPython, !recipe.hasCommand, recipe.code?.method == "makefile" {
+      let module: String = recipe.handler.split { "./".contains($0) }.dropLast().joined(separator: "/")
+      return [module + ".py", module, "src/\(module).py"].contains { BuildFiles.exists("\(folder)/\($0)") }
+    }
     if isPython || recipe.hasCommand || runtime?.family == .ruby { return true }
     if toolchain != nil { return BuildFiles.isFile(folder) }
     let files: [String] =

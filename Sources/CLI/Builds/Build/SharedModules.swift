@@ -17,7 +17,11 @@ struct SharedModules {
     try context.once(["shared", builder.runtime, code] + folders) {
       let manifests: OtherManifests = OtherManifests(builder: builder)
       var added: [String] = []
-      var pending: [String] = [code]
+      // A layer without installed packages has only the project's code.
+      let layers: [String] = folders.filter { folder in
+        folder.hasSuffix("/python") && BuildFiles.isFolder(folder) && !BuildFiles.names(in: folder).contains { $0.hasSuffix("-info") }
+      }
+      var pending: [String] = layers + [code]
       while added.count < SharedModules.countMax, let importer = pending.popLast() {
         added += try manifests.packages(for: importer, besides: [code] + folders + added)
         let absent: [String] = manifests.absentImports(of: importer, besides: [code] + folders + added) { path(of: $0, for: code) != nil }

@@ -98,7 +98,7 @@ struct CDKGenerator {
           variables = local.values(for: tools.lastFailure?.suspectedVariables ?? []).filter { tools.environment[$0.key] == nil }
         }
         if added.isEmpty, variables.isEmpty, stored.isEmpty {
-          let options: String = keys.filter { values[at: $0] == .null }.map { " --value context:\($0)=..." }.joined()
+          let options: String = keys.map { " --value context:\($0)=..." }.joined()
           throw lacksStack && !options.isEmpty ? FunctionError("\(error); if the stacks depend on context, pass\(options)") : error
         }
         assumed += added.map { "--value context:\($0)=\($1)" } + variables.map { "\($0)=\($1)" }

@@ -74,7 +74,9 @@ public struct SetupCommand {
     func hasCall(_ code: String?) -> Bool {
       code?.range(of: #"(?<![\w./-])aws( +|["'], *["'])[a-z-]"#, options: .regularExpression) != nil
     }
-    return hasCall(text) || named.contains { BuildFiles.isFile($0) && hasCall(BuildFiles.text($0)) }
+    // The command may change its folder first.
+    let paths: [String] = named + named.filter(BuildFiles.isFolder).flatMap { folder in named.map { "\(folder)/\($0)" } }
+    return hasCall(text) || paths.contains { BuildFiles.isFile($0) && hasCall(BuildFiles.text($0)) }
   }
 
   /// A folder with boto3, if the command runs Python and `python3` lacks it. The hook searches it after Python's own packages.

@@ -7,5 +7,5 @@ from awscli import clidriver, paramfile  # noqa: E402
 
 # Version 1 would download an argument that is a URL.
 paramfile.REMOTE_PREFIX_MAP.clear()
-sys.argv[1:] = [argument for argument in sys.argv[1:] if argument != "--no-cli-pager"]
+sys.argv[:] = ["aws", *(argument for argument in sys.argv[1:] if argument != "--no-cli-pager")]
 sys.exit(clidriver.main())

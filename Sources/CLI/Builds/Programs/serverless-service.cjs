@@ -15,6 +15,8 @@ function checkService(result, report) {
   const lost = Object.keys(functions).filter((name) => functions[name] === undefined);
   const step = 'unless that is intended, check that each import matches its export, default or named';
   if (lost.length) report.warn(`these functions are undefined: ${lost.join(', ')}; ${step}`);
+  const open = Object.keys(functions).filter((name) => [functions[name]?.events].flat().some(hasBlankAuthorizer));
+  if (open.length) report.warn(`routes of ${open.join(', ')} are open, because their \`authorizer\` has no value; ${report.step()}`);
   if (isDevelopment) {
     for (const owner of [result.provider, ...Object.values(functions)]) omitUndefinedReferences(owner?.environment, report);
     for (const [name, settings] of Object.entries(functions)) {
@@ -25,6 +27,11 @@ function checkService(result, report) {
   }
   const places = undefinedWords(JSON.parse(JSON.stringify(result)), []).slice(0, PLACES_MAX);
   if (places.length) report.warn(`these values contain the word "undefined": ${places.join(', ')}; ${report.step()}`);
+}
+
+function hasBlankAuthorizer(event) {
+  const route = Object(event?.http ?? event?.httpApi);
+  return 'authorizer' in route && [undefined, ''].includes(route.authorizer);
 }
 
 // JSON would turn `{ sns: undefined }` into an empty map. A route is kept, because another route could answer in its place.
@@ -47,7 +54,7 @@ function omitUndefinedReferences(values, report) {
 
 // Without its `arn`, the `name` would have to be a function of the service. An empty ARN blocks only the routes of this authorizer.
 function markUndefinedARN(authorizer, functions) {
-  const hasUndefinedARN = Object.keys(authorizer ?? {}).includes('arn') && authorizer.arn === undefined;
+  const hasUndefinedARN = Object.keys(authorizer ?? {}).includes('arn') && [undefined, null].includes(authorizer.arn);
   if (hasUndefinedARN && !authorizer.authorizerId && !Object.hasOwn(functions, authorizer.name)) authorizer.arn = '';
 }
 

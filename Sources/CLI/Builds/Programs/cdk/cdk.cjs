@@ -150,11 +150,11 @@ function wrapPoolClient({ UserPoolClient: { prototype } }, core) {
 }
 
 // A look-up gives a dummy text, which constructs refuse as a name or an ARN. They accept a value that the deployment resolves.
-function wrapParameter({ StringParameter }) {
-  const lookUp = StringParameter.valueFromLookup;
-  StringParameter.valueFromLookup = (scope, name, ...rest) => {
-    const value = lookUp.call(StringParameter, scope, name, ...rest);
-    return value.startsWith('dummy-value-for-') ? StringParameter.valueForStringParameter(scope, name) : value;
+function wrapParameter({ StringParameter }, core) {
+  StringParameter.valueFromLookup = (scope, name, fallback) => {
+    const { account, region } = core.Stack.of(scope);
+    const stored = scope.node.tryGetContext(`ssm:account=${account}:parameterName=${name}:region=${region}`);
+    return stored ?? fallback ?? StringParameter.valueForStringParameter(scope, name);
   };
 }
 
@@ -205,7 +205,9 @@ Module.prototype.load = function (file, ...rest) {
   if (file.endsWith('/aws-s3-assets/lib/asset.js')) wrapAssets(this.exports);
   if (file.endsWith('/aws-lambda/lib/code.js')) wrapCode(this.exports);
   if (file.endsWith('/aws-cdk-lib/aws-cognito/lib/user-pool-client.js')) wrapPoolClient(this.exports, this.require('../../core'));
-  if (file.endsWith('/aws-ssm/lib/parameter.js') && process.env.TIDEGATE_DEFERS_LOOKUPS) wrapParameter(this.exports);
+  if (file.endsWith('/aws-ssm/lib/parameter.js') && process.env.TIDEGATE_DEFERS_LOOKUPS) {
+    wrapParameter(this.exports, this.require(file.includes('/aws-cdk-lib/') ? '../../core' : '@aws-cdk/core'));
+  }
   if (file.endsWith('/@aws-cdk/core/lib/nested-stack.js')) wrapNestedStack(this.exports);
   if (file.endsWith('/core/lib/app.js') && this.exports.App) wrapApp(this.exports);
   if (file.endsWith('/core/lib/stack.js') && this.exports.Stack) wrapStack(this.exports);

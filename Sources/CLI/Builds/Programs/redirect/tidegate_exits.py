@@ -42,6 +42,16 @@ def field_step(file: str, check: ast.If) -> str:
     return f"because the request is incomplete, send the {' and the '.join(absent)}" if absent and is_request else ""
 
 
+def mapping_step(file: str, check: ast.If) -> str:
+    """For a condition on fields that the code takes from the top of its event, although a mapping template has nested them."""
+    event = inputs.event_fields
+    code = " ".join([source(file, check), *(source(*each) for each in suppliers(file, check, source(file, check)))])
+    keys = [key for key in re.findall(r"""\bevent\.get\(["'](\w+)["']""", code) if key not in event]
+    parts = [part for part in ("body", "query", "path") if isinstance(event.get(part), dict)]
+    found = [(part, key) for key in keys for part in parts if key in event[part]]
+    return "because the route's mapping nests the request, read " + " and ".join(f"event['{a}']['{b}']" for a, b in found) if found else ""
+
+
 def claim_step(file: str, check: ast.If) -> str:
     """For a condition on the claims that an authorizer has passed on. A test token can have any."""
     authorizer = (inputs.event_fields.get("requestContext") or {}).get("authorizer") or {}
@@ -91,7 +101,7 @@ def guard(file: str, node: "Any") -> str:
             made = suppliers(file, each, lacking[1] or lacking[2]) if lacking else []
             cause = len(made) == 1 and lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
             cause = cause or route_step(source(*made[0]) if len(made) == 1 else source(file, each))
-            cause = cause or (field_step(file, each) if node in each.body else "") or claim_step(file, each)
+            cause = cause or (field_step(file, each) if node in each.body else "") or claim_step(file, each) or mapping_step(file, each)
             if cause:
                 has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
                 return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
