@@ -46,14 +46,15 @@ class SAMStateMachines(Case):
                    "for name in ('other', 'shop')])")
         wait_until(lambda: self.probe(IDS) == ["shop"], "the rule starts the state machine")
         self.assertNotIn("is skipped", dev.process.output)
-        rules = "len(aws('events').list_rules()['Rules'])"
         events["Ordered"]["Properties"] = {"Patern": {"source": ["shop"]}}
         write(self.folder, probed(Table=TABLE, Flow=flow))
-        self.assertEqual(self.probe(f"[{rules}, {IDS}]"), [0, ["shop"]])
+        self.assertEqual(self.probe(f"[len(aws('events').list_rules()['Rules']), {IDS}]"), [0, ["shop"]])
         dev.wait_for("is skipped; give it a Pattern")
-        events["Ordered"]["Properties"] = {"Pattern": {"source": ["shop"]}}
-        write(self.folder, probed(Table=TABLE, Flow=flow))
-        self.assertEqual(self.probe(rules), 1)
+        named = {"Type": "EventBridgeRule", "Properties": {"Pattern": {"source": ["shop"]}, "RuleName": "named", "EventBusName": "own"}}
+        for keys in (["Ordered"], ["Renamed"], []):
+            flow["Properties"]["Events"] = dict.fromkeys(keys, named)
+            write(self.folder, probed(Table=TABLE, Flow=flow, Bus=resource("Events::EventBus", Name="own")))
+            self.assertEqual(self.probe("len(aws('events').list_rules(EventBusName='own')['Rules'])"), len(keys))
 
 
 class PluginStateMachines(Case):

@@ -66,7 +66,7 @@ public final class LocalResources {
     let keys: [String] = current.filter { $0.resource.type == "Events::Rule" }.compactMap { $0.resource.request["stack"]?.stringValue }
     for key in exchange(keys.sorted(), in: "created-rules") where !keys.contains(key) {
       outcomes[key] = nil
-      _ = try? aws.server.call("remove_rule", ["stack": .string(key)])
+      _ = try? aws.server.call("remove_rule", ["stack": .string(key), "current": .array(keys.map { .string($0) })])
     }
   }
 

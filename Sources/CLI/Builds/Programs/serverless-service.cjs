@@ -31,7 +31,7 @@ function checkService(result, report) {
 
 function hasBlankAuthorizer(event) {
   const route = Object(event?.http ?? event?.httpApi);
-  return 'authorizer' in route && [undefined, ''].includes(route.authorizer);
+  return 'authorizer' in route && [undefined, null, ''].includes(route.authorizer);
 }
 
 // JSON would turn `{ sns: undefined }` into an empty map. A route is kept, because another route could answer in its place.

@@ -105,13 +105,16 @@ enum SAMEvents {
           if resource.isFunction, stack.expansion.inputs.copiesFunctions, SAMServiceEvents.types.contains(type) { continue }
           if SAMStateMachineEvents.expands(type, of: resource) { continue }
           let problem: String? = SAMStateMachineEvents(machine: resource).localProblem(ofRule: name)
+          let topic: TemplateFinding.Topic? =
+            SAMStateMachineEvents.topic(ofEvent: name, of: resource) ?? SAMServiceEvents.topic(ofEvent: name, of: resource)
           let advice: String =
             SAMStateMachineEvents.canExpand(type, of: resource)
             ? "only a deployer with `companion.roles` creates it" : "Tidegate has no such trigger; use `tidegate invoke`"
           resource.warn(
             at: entry,
-            "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; \(problem ?? advice)",
-            topic: SAMStateMachineEvents.topic(ofEvent: name, of: resource) ?? SAMServiceEvents.topic(ofEvent: name, of: resource))
+            "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; " + (problem.map { "\($0); outside `dev`, " } ?? "")
+              + advice,
+            topic: problem == nil ? topic : nil)
           continue
         }
         guard let api = api(of: event, flavor, in: stack) else { continue }

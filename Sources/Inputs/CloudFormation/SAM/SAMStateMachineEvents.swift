@@ -52,7 +52,8 @@ struct SAMStateMachineEvents {
   func localProblem(ofRule name: String) -> String? {
     guard SAMStateMachineEvents.topic(ofEvent: name, of: machine) != nil else { return nil }
     let given: Node = machine["Events"][name]["Properties"]
-    if !given["Pattern"].isMap { return "give it a Pattern, as a map" }
+    if given["Pattern"].members.isEmpty { return "give it a Pattern, as a map" }
+    if given["State"].knownText?.contains(where: \.isLowercase) == true { return "State must be ENABLED or DISABLED" }
     if given["Enabled"].or("true").flag == nil { return "Enabled must be true or false" }
     if !given["Input"].isNull, !given["InputPath"].isNull { return "remove either Input or InputPath" }
     if given["Input"].isMap, Evaluator.call(in: given["Input"]) == nil { return "write Input as a string that holds JSON" }

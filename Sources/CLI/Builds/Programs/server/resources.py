@@ -216,15 +216,25 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
     raise RuntimeError(problem or "the server does not create resources of this type")
 
 
-def remove_rule(request: dict[str, str]) -> dict[str, str]:
-    [resource] = client("cloudformation").describe_stack_resources(StackName=request["stack"])["StackResources"]
-    bus, _, name = resource["PhysicalResourceId"].rpartition("|")
+def rule_of(stack: str) -> tuple[str, str] | None:
+    """The bus and the name of the rule that this stack has created."""
+    formation = client("cloudformation")
+    with contextlib.suppress(ClientError, LookupError, ValueError):
+        [resource] = formation.describe_stack_resources(StackName=stack)["StackResources"]
+        properties = formation.get_template(StackName=stack)["TemplateBody"]["Resources"]["Resource"]["Properties"]
+        return str(properties.get("EventBusName", "default")).split("event-bus/")[-1], resource["PhysicalResourceId"].split("|")[-1]
+    return None
+
+
+def remove_rule(request: dict[str, Any]) -> dict[str, str]:
+    """A named rule whose logical id has changed now belongs to one of the `current` stacks, and stays."""
     events = client("events")
-    place = {"EventBusName": bus or "default"}
-    with contextlib.suppress(events.exceptions.ResourceNotFoundException):
-        if targets := [each["Id"] for each in events.list_targets_by_rule(Rule=name, **place)["Targets"]]:
-            events.remove_targets(Rule=name, Ids=targets, **place)
-        events.delete_rule(Name=name, **place)
+    if (rule := rule_of(request["stack"])) and rule not in map(rule_of, request["current"]):
+        bus, name = rule
+        with contextlib.suppress(events.exceptions.ResourceNotFoundException):
+            if targets := [each["Id"] for each in events.list_targets_by_rule(Rule=name, EventBusName=bus)["Targets"]]:
+                events.remove_targets(Rule=name, Ids=targets, EventBusName=bus)
+            events.delete_rule(Name=name, EventBusName=bus)
     client("cloudformation").delete_stack(StackName=request["stack"])
     settled_status(request["stack"])
     return {}
