@@ -62,12 +62,18 @@ public final class LocalResources {
   public func exchangeConnectedBuckets(_ names: [String]) -> [String] { exchange(names, in: "connected-buckets") }
 
   /// Deletes the rules that `dev` has created earlier and that are not among these. Other resources stay, because they hold data.
-  public func removeRules(besides current: [Outcome]) {
+  /// - Returns: a warning for each rule that could not be deleted.
+  public func removeRules(besides current: [Outcome]) -> [String] {
+    var warnings: [String] = []
     let keys: [String] = current.filter { $0.resource.type == "Events::Rule" }.compactMap { $0.resource.request["stack"]?.stringValue }
     for key in exchange(keys.sorted(), in: "created-rules") where !keys.contains(key) {
       outcomes[key] = nil
-      _ = try? aws.server.call("remove_rule", ["stack": .string(key), "current": .array(keys.map { .string($0) })])
+      let request: JSONValue = ["stack": .string(key), "current": .array(keys.map { .string($0) })]
+      do { _ = try aws.server.call("remove_rule", request) } catch {
+        warnings.append("cannot delete a removed rule, so it may still fire: \(error); delete it with `aws events delete-rule`")
+      }
     }
+    return warnings
   }
 
   /// The record is beside the server's data.
