@@ -8,7 +8,8 @@ struct PythonConstraints {
 
   /// The list's lines, with a copy of the constraints that accepts any release of the package's major version. Nil unless it is pinned.
   func loosening(_ package: String) throws -> [String]? {
-    guard var (line, entries, entry) = pin(of: package), !entries.contains(where: { $0.contains("--hash") }) else { return nil }
+    guard let (line, pinned, entry) = pin(of: package), !pinned.contains(where: { $0.contains("--hash") }) else { return nil }
+    var entries: [String] = pinned
     entries[entry] = entries[entry].replacingOccurrences(of: #"^([^=]+==\d+)[^ ;]*"#, with: "$1.*", options: .regularExpression)
     let text: String = entries.joined(separator: "\n")
     let folder: String = try list.builder.context.cache.entry("python", key: ["constraints", text]) {
