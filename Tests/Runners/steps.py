@@ -67,6 +67,13 @@ class Run:
             self.is_stopped = True
 
 
+def files_with_warnings() -> set[str]:
+    """A build does not repeat the warnings of a module that is up to date. The compiler's file of diagnostics still names their files."""
+    pattern = re.compile(re.escape(bytes(results.ROOT)) + rb"/(?:Sources|Tests)/[\w/+.-]+\.swift")
+    records = results.ROOT.glob(".build/release/*.build/*.dia")
+    return {name.decode() for record in records for name in pattern.findall(record.read_bytes()) if os.path.exists(name)}
+
+
 def minutes(seconds: float) -> str:
     return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
 
@@ -87,6 +94,9 @@ def main(title: str, stages: list[str]) -> int:
         if step.warnings:
             print(*sorted(step.warnings), sep="\n")
             unfinished.append(f"{step.target} had compiler warnings")
+    if not any(step.warnings for step in run.steps) and (files := files_with_warnings()):
+        print("To see the compiler warnings of an earlier build, touch these files and build again:", *sorted(files), sep="\n")
+        unfinished.append("an earlier build had compiler warnings")
     verdict = f"FAILED ({', '.join(unfinished)})" if unfinished else "passed"
     skips = f"; {skipped} tests skipped, listed above" if skipped else ""
     print(f"{title}: {verdict} in {minutes(time.monotonic() - began)}{skips}")
