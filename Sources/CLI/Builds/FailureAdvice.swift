@@ -50,5 +50,10 @@ public enum FailureAdvice {
     return text(for: error) ?? "correct what the build reports above"
   }
 
+  /// What to append to the error of a makefile that has stopped at a command which does not exist. Empty for any other error.
+  static func suffix(forAbsentTool error: String) -> String {
+    error.hasSuffix("Error 127") ? specificText(for: error).map { "; " + $0 } ?? "" : ""
+  }
+
   static func isConnectionError(_ error: String) -> Bool { text(for: error) == rules.first?.step }
 }

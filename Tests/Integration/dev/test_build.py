@@ -203,6 +203,8 @@ class Programs(BuildCase):
             self.assertRegex(dev.process.output, "warning: .*cannot build Worker: ")
             write(folder, {"layer/Makefile": "build-Common:\n\tabsent-copier a b\n"})
             dev.wait_for("install absent-copier, and put it on PATH")
+        done = command("build", "--skip", "Worker", folder=folder, environment=self.environment)
+        self.assertIn("install absent-copier, and put it on PATH", done.stderr)
 
     def test_the_output_of_sam_build_is_used_until_the_source_is_edited(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=built(function(), "esbuild")), "src/index.ts": returning("source"),
@@ -266,6 +268,18 @@ class Production(BuildCase):
             self.assertEqual(command("build", folder=folder, environment=self.environment).returncode, 0)
             done = command("validate", folder=folder)
             self.assertEqual((done.returncode, "has no `build`, so Hello" in done.stderr), (0, warns), done.stderr)
+
+    def test_an_absent_handler_is_named_and_absent_output_fails_the_build(self) -> None:
+        layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}
+        present = {"Plain": python("/a", Handler="lib/own.handler"), "Node": function("/b", Handler="lib/own.handler"),
+                   "Layered": python("/c", Handler="shared.handler", Layers=[{"Ref": "Common"}]), "Common": layer}
+        files = {"src/lib/own.py": "", "src/lib/own.mjs": "", "src/lib/other.txt": "", "layer/python/shared.py": ""}
+        for absent, status, text in ((python(Handler="lib.other.handler"), 0, "Hello cannot start, because src has no lib/other.py"),
+                                     (function(Handler="dist/main.handler"), 1, "cannot build Hello: src has no dist/main.js")):
+            folder = self.project(files | {"template.yaml": template(**present, Hello=absent)})
+            done = command("build", folder=folder, environment=self.environment)
+            self.assertEqual((done.returncode, done.stderr.count(" has no ")), (status, 1), done.stderr)
+            self.assertIn(text, done.stderr)
 
     def test_other_files_are_not_overwritten_and_a_missing_step_is_named(self) -> None:
         files = {"template.yaml": template(Hello=function(Runtime="java21")), "src/part-one": "mine"}

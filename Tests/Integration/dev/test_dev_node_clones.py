@@ -53,6 +53,7 @@ class NodeClones(BuildCase):
         self.assert_body(dev, "plain", "/plain")
         self.assertEqual(dev.get("/slip").status, 501)
         dev.wait_for("build/hello has not been built")
+        dev.wait_for("dist/apps/shop/main.js does not exist, so apps/shop/src/main.ts is bundled in its place")
         self.assertIn("build/hello does not exist", command("build", folder=self.folder, environment=self.environment).stderr)
 
     def test_a_broken_development_package_blocks_only_the_code_that_imports_it(self) -> None:

@@ -106,12 +106,17 @@ class BrokenEntries(BuildCase):
             wheel(self.wheels, name, "9.0")
         locked = {"outer": "1.0", "top": "1.5", "taken": "1.0"}
         dev = self.serve({
-            "template.yaml": template(Hello=python()), "src/index.py": versions("outer", "top"),
+            "template.yaml": template(Hello=python()), "src/index.py": versions("outer", "top"), "src/rare.py": "import taken",
             "src/pyproject.toml": '[project]\nname = "shop"\nversion = "1"\ndependencies = ["outer", "taken"]',
             "src/uv.lock": "".join(f'[[package]]\nname = "{name}"\nversion = "{version}"\n' for name, version in locked.items())})
         self.assert_body(dev, "1.0 1.0")
         self.assertRegex(dev.process.output, "(?s)installed with another version of top than the locked one.*installed without taken")
-        self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
+        self.assertNotIn("outside its own requirements", dev.process.output)
+        self.assertEqual(command("build", "--allow-unlocked", folder=self.folder, environment=self.environment).returncode, 1)
+        wheel(self.wheels, "taken", "1.0")
+        for options, status in (([], 1), (["--allow-unlocked"], 0)):
+            done = command("build", *options, folder=self.folder, environment=self.environment)
+            self.assertEqual((done.returncode, "lacks the locked version of top" in done.stderr), (status, True), done.stderr)
 
     def test_the_code_of_a_layer_gets_the_package_that_a_readme_installs(self) -> None:
         layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}

@@ -73,12 +73,16 @@ public struct BuildCommand {
     }
     for recipe in stack.recipes where !skipped.contains(recipe.logicalID) {
       let name: String = Shown.text(recipe.logicalID)
-      let built: BuiltFunction? = try FunctionBuilder(recipe, context: context).build()
+      let built: BuiltFunction?
+      do { built = try FunctionBuilder(recipe, context: context).build() } catch {
+        throw FunctionError("\(error)" + FailureAdvice.suffix(forAbsentTool: "\(error)"))
+      }
       let sources: [BuildRecipe.Source] = [built?.code == nil ? recipe.code : nil].compactMap { $0 } + recipe.layers
       if let absent = sources.first(where: { !BuildFiles.exists($0.path) }) {
         throw FunctionError("cannot build \(Shown.text(absent.id)): its code \(Shown.text(absent.path)) does not exist")
       }
       if let built {
+        try HandlerCheck(recipe: recipe, built: built).run(in: context)
         manifest.functions[recipe.logicalID] = try export(built, to: folder, context)
       } else {
         try report(unbuilt: recipe, as: name, context)

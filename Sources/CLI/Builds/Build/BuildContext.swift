@@ -24,6 +24,8 @@ public final class BuildContext {
   private(set) var installations: Int = 0
   /// The files and folders whose edits call for another pass.
   var inputs: Set<String> = []
+  /// The Python requirements that could not be installed in this pass, each as its manifest and its name.
+  var failedRequirements: Set<[String]> = []
   /// Functions often share their code, so each answer is computed once in a pass.
   private var answers: [[String]: Any] = [:]
   /// The errors of this pass's failed builds, by their folder in the cache.

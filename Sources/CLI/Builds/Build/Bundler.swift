@@ -51,12 +51,20 @@ struct Bundler {
     }
     (self.entry, self.source, self.handler, self.context) = (entry, source, handler, context)
     otherEntries = listed.filter { Bundler.stem($0) != Bundler.stem(entry) }
+    if listed.isEmpty, file(handler.module, all) == nil {
+      let output: String = Shown.text(BuildFiles.shown(BuildFiles.absolute(handler.module, in: source.path)))
+      let effect: String = "\(Shown.text(BuildFiles.shown(entry))) is bundled in its place"
+      context.note("warning: \(output).js does not exist, so \(effect); run the project's build to use its own output")
+    }
   }
+
+  /// Whether a module's path is in a folder that compilers usually write, such as `dist`.
+  static func isOutput(_ module: String) -> Bool { module.components(separatedBy: "/").contains(where: outputNames.contains) }
 
   /// The likely sources of a module that names the output of a compiler, which a fresh clone lacks.
   private static func sources(ofOutput module: String, in folder: String) -> [String] {
+    guard isOutput(module) else { return [] }
     let parts: [String] = module.components(separatedBy: "/")
-    guard parts.contains(where: outputNames.contains) else { return [] }
     let fromTSC: [String] = ["src", "."].map { home in parts.map { outputNames.contains($0) ? home : $0 }.joined(separator: "/") }
     // Nx and Nest build `apps/shop/src/main.ts` into `dist/apps/shop/main.js`, below the root of their workspace.
     let project: String = parts.dropLast().filter { !outputNames.contains($0) }.joined(separator: "/")

@@ -204,7 +204,7 @@ struct FunctionBuilder {
     } catch {
       let message: String = "cannot build \(Shown.text(source.id)): \(error)"
       guard !context.isProduction, runsUnbuilt || samOutput != nil else { throw FunctionError(message) }
-      let step: String = message.contains("Error 127") ? FailureAdvice.specificText(for: "\(error)").map { "; " + $0 } ?? "" : ""
+      let step: String = FailureAdvice.suffix(forAbsentTool: "\(error)")
       context.note("warning: \(message)\(step); it runs from \(BuildFiles.shown(samOutput ?? source.path)) without this build")
       return BuildProduct(folder: samOutput)
     }

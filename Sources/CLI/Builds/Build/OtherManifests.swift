@@ -149,7 +149,7 @@ struct OtherManifests {
       // The package `ruamel.yaml` is in the module `ruamel`.
       let namespaces: [String] = list.lines.map { OtherManifests.stem(String($0.prefix { $0 != "." })) }
       let entries = zip(list.names, namespaces).filter { wanted.contains(OtherManifests.stem($0)) || !$0.isEmpty && wanted.contains($1) }
-      let names: [String] = entries.map(\.0)
+      let names: [String] = entries.map(\.0).filter { !context.failedRequirements.contains([list.file, $0]) }
       // Hashes would demand the rest of the list.
       list.lines = list.lines.filter {
         PythonRequirements.namesSource($0) || $0.hasPrefix("-") || names.contains(PythonRequirements.name(in: $0))

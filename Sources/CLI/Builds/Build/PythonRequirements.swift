@@ -38,6 +38,8 @@ struct PythonRequirements {
   /// Where the modules of the local packages are.
   var sourceFolders: [String] { (localFolders + manifests.flatMap(\.sources)).map { BuildFiles.isFolder($0 + "/src") ? $0 + "/src" : $0 } }
   var names: [String] { lines.map(PythonRequirements.name) }
+  /// Whether a lock file or other constraints choose its versions.
+  var isLocked: Bool { lines.contains { $0.hasPrefix("-c ") } }
   /// Whether it names an index, a folder, a file or a URL to install from.
   var hasOwnSources: Bool { !locals.isEmpty || lines.contains(where: PythonRequirements.namesSource) }
   /// The entries that are URLs or paths, if all else comes from the public index. They can be left out only together:
@@ -109,7 +111,7 @@ struct PythonRequirements {
     do {
       let manifest = try PythonManifest(of: "pyproject.toml", in: folder, arguments: ["compare"] + entries, builder: builder)
       // Constraints may pin its versions.
-      if !lines.contains(where: { $0.hasPrefix("-c ") }) { lockDifference = manifest.problems.first }
+      if !isLocked { lockDifference = manifest.problems.first }
       if !namesIndex { manifests.append(manifest) }
     } catch {
       let mayBePrivate: Bool = texts.joined().range(of: #"(poetry|uv)\.(source|index)|index(-url)? ?="#, options: .regularExpression) != nil
@@ -191,7 +193,6 @@ struct PythonRequirements {
   /// One of the packages in the folder whose versions neither the list nor a lock file names.
   func unpinnedPackage(in folder: String) -> String? {
     let pinned: [String] = lines.filter { $0.contains("==") }.map(PythonRequirements.name) + ["setuptools", "pip", "wheel"]
-    let isLocked: Bool = lines.contains { $0.hasPrefix("-c ") }
     return isLocked ? nil : PythonRequirements.installed(in: folder).subtracting(pinned).min()
   }
 

@@ -3,7 +3,7 @@ import Foundation
 import Functions
 import Runtime
 
-/// Each change is a warning. A production build makes none.
+/// Each change is a warning. A production build only replaces locked versions, and only with `--allow-unlocked`.
 struct RequirementsRepair {
   /// `pip freeze` outside a virtual environment lists dozens of the system's packages, which no index has.
   private static let attemptsMax: Int = 40
@@ -26,7 +26,7 @@ struct RequirementsRepair {
   /// Takes the first of `dates` whose releases can be installed and imported. If none can be installed, the entries are relaxed.
   /// - Parameter attempt: installs a list and returns its folder.
   func install(_ written: PythonRequirements, dates: [ManifestDate?], attempt: (PythonRequirements) throws -> String) throws -> String {
-    guard !context.isProduction else { return try attempt(written) }
+    guard !context.isProduction else { return try installForProduction(written, attempt: attempt) }
     var list: PythonRequirements = written
     let file: String = BuildFiles.shown(list.file)
     let bounds: [String] = RequirementsRepair.bounds(for: list.lines)
@@ -52,6 +52,19 @@ struct RequirementsRepair {
         context.note("warning: \(subject) the releases of \(date.day); pin them before you deploy")
       }
       return folder
+    }
+  }
+
+  private func installForProduction(_ given: PythonRequirements, attempt: (PythonRequirements) throws -> String) throws -> String {
+    do { return try attempt(given) } catch {
+      guard let name = InstallationFailure(error).unresolvedPackage(among: given.names),
+        let lines = try PythonConstraints(list: given).loosening(name)
+      else { throw error }
+      let problem: String = "the index lacks the locked version of \(Shown.text(name)), or that version does not fit"
+      try context.departFromLock("\(BuildFiles.shown(given.file)): \(problem); lock the project again")
+      var loosened: PythonRequirements = given
+      loosened.lines = lines
+      return try installForProduction(loosened, attempt: attempt)
     }
   }
 
@@ -127,6 +140,7 @@ struct RequirementsRepair {
           let isAlwaysCompiled: Bool = failure.lacksTool && ForeignRequirements(list: list, date: nil).withoutWheel(among: [name]) != nil
           let relaxed: String? = failure.lacksPackage(name) || isAlwaysCompiled ? nil : RequirementsRepair.relaxed(list.lines[index])
           list.lines[index...index] = relaxed.map { [$0] } ?? []
+          if relaxed == nil { context.failedRequirements.insert([list.file, name]) }
           change = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
           let first: InstallationFailure = failures[name] ?? failure
           failures[name] = first
