@@ -15,23 +15,34 @@ function checkService(result, report) {
   const lost = Object.keys(functions).filter((name) => functions[name] === undefined);
   const step = 'unless that is intended, check that each import matches its export, default or named';
   if (lost.length) report.warn(`these functions are undefined: ${lost.join(', ')}; ${step}`);
-  const open = Object.keys(functions).filter((name) => [functions[name]?.events].flat().some(hasBlankAuthorizer));
+  const open = Object.keys(functions).filter((name) => routesOf(functions[name]).some(hasBlankAuthorizer));
   if (open.length) report.warn(`routes of ${open.join(', ')} are open, because their \`authorizer\` has no value; ${report.step()}`);
   if (isDevelopment) {
     for (const owner of [result.provider, ...Object.values(functions)]) omitUndefinedReferences(owner?.environment, report);
     for (const [name, settings] of Object.entries(functions)) {
       if (!Array.isArray(settings?.events)) continue;
       settings.events = settings.events.filter((event) => isDefinedEvent(name, event, report));
-      for (const event of settings.events) markUndefinedARN(event?.http?.authorizer, functions);
+      for (const event of settings.events) markUndefinedARN((event?.http ?? event?.websocket)?.authorizer, functions);
+    }
+    for (const authorizer of Object.values(result.provider.httpApi?.authorizers ?? {})) {
+      if (isUnset(authorizer, 'functionArn') && !authorizer.functionName) authorizer.functionArn = '';
     }
   }
   const places = undefinedWords(JSON.parse(JSON.stringify(result)), []).slice(0, PLACES_MAX);
   if (places.length) report.warn(`these values contain the word "undefined": ${places.join(', ')}; ${report.step()}`);
 }
 
-function hasBlankAuthorizer(event) {
-  const route = Object(event?.http ?? event?.httpApi);
-  return 'authorizer' in route && [undefined, null, ''].includes(route.authorizer);
+function routesOf(settings) {
+  return [settings?.url, ...[settings?.events].flat().map((event) => event?.http ?? event?.httpApi ?? event?.websocket)];
+}
+
+// Whether the key is written, but has no value.
+function isUnset(settings, key) {
+  return key in Object(settings) && [undefined, null].includes(settings[key]);
+}
+
+function hasBlankAuthorizer(route) {
+  return isUnset(route, 'authorizer') || route?.authorizer === '';
 }
 
 // JSON would turn `{ sns: undefined }` into an empty map. A route is kept, because another route could answer in its place.
@@ -54,8 +65,8 @@ function omitUndefinedReferences(values, report) {
 
 // Without its `arn`, the `name` would have to be a function of the service. An empty ARN blocks only the routes of this authorizer.
 function markUndefinedARN(authorizer, functions) {
-  const hasUndefinedARN = Object.keys(authorizer ?? {}).includes('arn') && [undefined, null].includes(authorizer.arn);
-  if (hasUndefinedARN && !authorizer.authorizerId && !Object.hasOwn(functions, authorizer.name)) authorizer.arn = '';
+  if (!isUnset(authorizer, 'arn') && !isUnset(authorizer, 'authorizerId')) return;
+  if (!authorizer.arn && !authorizer.authorizerId && !Object.hasOwn(functions, authorizer.name)) authorizer.arn = '';
 }
 
 // The paths of strings such as `orders-undefined`. Prose and code have spaces.

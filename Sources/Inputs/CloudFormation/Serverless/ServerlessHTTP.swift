@@ -55,7 +55,7 @@ struct ServerlessHTTP {
     ]
     if properties["AuthorizerType"].text == "REQUEST" {
       properties["AuthorizerUri"] = service.invocationURI(
-        given["functionArn"].or(service.arn(ofFunction: given["functionName"].text ?? key, at: given)))
+        service.arn(ofAuthorizer: given["functionName"].text ?? key, key: "functionArn", in: given, at: given))
       properties["AuthorizerPayloadFormatVersion"] = version(given["payloadVersion"])
       properties["AuthorizerResultTtlInSeconds"] = given["resultTtlInSeconds"]
       properties["EnableSimpleResponses"] = given["enableSimpleResponses"]

@@ -190,10 +190,7 @@ final class ServerlessREST {
     guard !settings["name"].or(settings["arn"]).isNull else {
       return doubts + [service.expansion.mistake(at: given.origin, "an `authorizer` needs a `name`, an `arn` or an `authorizerId`")]
     }
-    if settings["arn"].text == "" {
-      service.expansion.warn(at: given.origin, "the authorizer's `arn` is empty; set it, or the variable that it comes from")
-    }
-    let arn: Node = settings["arn"].or(service.arn(ofFunction: name, at: given))
+    let arn: Node = service.arn(ofAuthorizer: name, in: settings, at: given)
     let needsNoSource: Bool = type.text == "REQUEST" && settings["resultTtlInSeconds"].integer == 0
     var properties: Node = [
       "RestApiId": api, "Name": Node(name), "Type": type, "AuthorizerResultTtlInSeconds": settings["resultTtlInSeconds"],

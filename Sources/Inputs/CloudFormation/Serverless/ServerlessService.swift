@@ -137,6 +137,14 @@ final class ServerlessService {
     return ["Fn::GetAtt": [Node(ServerlessSummary.logicalID(ofFunction: name)), "Arn"]]
   }
 
+  /// The ARN that an authorizer's settings have under `key`, or else that of the service's function with this name.
+  func arn(ofAuthorizer name: String, key: String = "arn", in settings: Node, at source: Node) -> Node {
+    if settings[key].text == "" {
+      expansion.warn(at: source.origin, "the authorizer's `\(key)` is empty; set it, or the variable that it comes from")
+    }
+    return settings[key].or(arn(ofFunction: name, at: source))
+  }
+
   func invocationURI(_ arn: Node, streams: Bool = false) -> Node {
     ["Fn::Sub": [Node(expansion.invocationURI(of: "${arn}", streams: streams)), ["arn": arn]]]
   }

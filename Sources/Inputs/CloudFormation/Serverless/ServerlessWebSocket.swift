@@ -39,7 +39,7 @@ struct ServerlessWebSocket {
         ServerlessNames.normalized(name) + "WebsocketsAuthorizer", "ApiGatewayV2::Authorizer", at: authorizer,
         [
           "ApiId": api, "Name": Node(name), "AuthorizerType": "REQUEST",
-          "AuthorizerUri": service.invocationURI(authorizer["arn"].or(service.arn(ofFunction: name, at: authorizer))),
+          "AuthorizerUri": service.invocationURI(service.arn(ofAuthorizer: name, in: authorizer, at: authorizer)),
           "IdentitySource": Node(authorizer["identitySource"].or("route.request.header.Auth").items),
         ])
     }

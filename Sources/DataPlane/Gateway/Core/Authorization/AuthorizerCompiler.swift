@@ -108,7 +108,9 @@ public struct AuthorizerCompiler {
     let rendered: [UInt8] = IntegrationURI(function.address).render(path: []) { variables[$0].map { Array($0.utf8)[...] } }
     guard let reference = FunctionURI(String(decoding: rendered, as: UTF8.self))?.reference else {
       if function.address.contains("${stageVariables.") { return nil }
-      let message: String = "\"\(Shown.text(function.address))\" is not a valid function; write a function's name or its ARN"
+      let isEmpty: Bool = function.address.hasSuffix("/functions//invocations")
+      let subject: String = isEmpty ? "the authorizer's empty ARN" : "\"\(Shown.text(function.address))\""
+      let message: String = "\(subject) is not a valid function; write a function's name or its ARN"
       throw AuthorizerError(member: "authorizerUri", message: message)
     }
     switch functions.resolve(reference) {
