@@ -80,7 +80,7 @@ class Hints(BuildCase):
         for case, text in {"refuses": "200 Unauthorized; meet the condition that it checks at index.py:17",
                            "printed": "index.py:19: KeyError: 'queryStringParameters'; send the query parameter",
                            "framework": "index.py:25: NameError",
-                           "layered": "/opt/python/shared.py:2: ZeroDivisionError", "nested": "import lib.helper"}.items():
+                           "layered": "layer/python/shared.py:2: ZeroDivisionError", "nested": "import lib.helper"}.items():
             dev.get("/hello", fields=[("case", case)])
             dev.wait_for(text)
         dev.get("/hello", fields=[("case", "silent")])

@@ -262,7 +262,8 @@ class Resources(Case):
 class Users(Case):
     def test_a_pool_user_passes_the_authorizer_and_runs_the_triggers(self):
         triggers = dict.fromkeys(("PreSignUp", "PostConfirmation"), sub("${Trigger.Arn}"))
-        files = project({"ISSUER": sub("${Pool.ProviderURL}")}, Table=TABLE, Pool=resource("Cognito::UserPool", LambdaConfig=triggers),
+        pool = resource("Cognito::UserPool", LambdaConfig=triggers, Schema=[{"Name": "nickname", "Required": True}])
+        files = project({"ISSUER": sub("${Pool.ProviderURL}")}, Table=TABLE, Pool=pool,
                         Client=resource("Cognito::UserPoolClient", UserPoolId={"Ref": "Pool"}, GenerateSecret=True,
                                         ExplicitAuthFlows=["ALLOW_USER_SRP_AUTH"]),
                         Trigger=python("trigger", Events={}, Environment={"Variables": {"Table": {"Ref": "Table"}}}),
@@ -274,14 +275,15 @@ class Users(Case):
         self.assertEqual(dev.get("/me").status, 401)
         dev.wait_for("`tidegate token --authorizer Users`")
 
-        def claims(*arguments):
-            done = command("token", "--user", "ada", *arguments, folder=self.folder)
+        def claims(*arguments, user=("--user", "ada")):
+            done = command("token", *user, *arguments, folder=self.folder)
             self.assertEqual(done.returncode, 0, done.stderr)
             event = json.loads(dev.get("/me", [("Authorization", "Bearer " + done.stdout.strip())]).body)["got"]
             return event["requestContext"]["authorizer"]["jwt"]["claims"]
         first, second = claims("--group", "admins", "--claim", "name=Ada"), claims("--access-token")
         self.assertEqual((first["name"], first["cognito:groups"], second["token_use"], second["sub"]),
                          ("Ada", "[admins]", "access", first["sub"]))
+        self.assertEqual((first["nickname"], claims(user=())["nickname"]), ("ada", "test-user"))
         self.assertEqual(self.probe(IDS), ["PostConfirmation_ConfirmSignUp", "PreSignUp_SignUp"])
         self.assertIn("RS256", self.probe("urllib3.PoolManager().request('GET', env['ISSUER'] + '/.well-known/jwks.json').data"))
         for arguments, cause in ((["banned"], "not welcome"), (["banned"], "tidegate token --claim sub=banned"),

@@ -15,11 +15,26 @@ def handler(event, context):
         save(file.name)
         return {"statusCode": 200, "body": file.read()}
 """
+WRITES_ONCE: str = """def handler(event, context):
+    try:
+        raise ValueError("An error occurred (ConditionalCheckFailedException) when calling the PutItem operation")
+    except Exception as error:
+        return {"statusCode": 200, "body": "duplicate" if "ConditionalCheckFailed" in str(error) else "other"}
+"""
 
 
 class Restraint(BuildCase):
     def test_hints_do_not_keep_a_file_open(self) -> None:
         self.assert_body(self.serve({"serverless.yml": service(A="flushed"), "index.py": UNCLOSED}), "flushed")
+
+    def test_an_expected_failure_of_a_condition_gets_no_hint_and_equal_warnings_are_merged(self) -> None:
+        users = {name: python("/" + name, PermissionsBoundary="arn:aws:iam::000000000000:policy/a") for name in ("A", "B", "C")}
+        dev = self.serve({"template.yaml": template(**users), "src/index.py": WRITES_ONCE})
+        self.assert_body(dev, "duplicate", "/A")
+        dev.wait_for("GET /A 200")
+        self.assertNotIn("hint:", dev.process.output)
+        self.assertEqual(dev.process.output.count("permissions boundary"), 1)
+        self.assertIn("decide alone (also for B, C)", dev.process.output)
 
     def test_inline_code_is_not_replaced_by_unrelated_code(self) -> None:
         stack = template(Api=api(a=arn("Health"), b=arn("Orders")), Health=plain({"ZipFile": answering("deployed")}),

@@ -55,6 +55,15 @@ class SAMStateMachines(Case):
             flow["Properties"]["Events"] = dict.fromkeys(keys, named)
             write(self.folder, probed(Table=TABLE, Flow=flow, Bus=resource("Events::EventBus", Name="own")))
             self.assertEqual(self.probe("len(aws('events').list_rules(EventBusName='own')['Rules'])"), len(keys))
+        slips = {'"source" must be an object or a list': {"Pattern": {"source": "shop"}}, "its Input must be JSON": {"Input": "{k"},
+                 "its InputPath must start with $": {"InputPath": "detail"}, "its name must have at most": {"RuleName": "a b"},
+                 "is not created: its Name must be a string": {"RuleName": {"a": "b", "c": "d"}}}
+        flow["Properties"]["Events"] = {f"E{index}": {"Type": "EventBridgeRule", "Properties": {"Pattern": {"source": ["a"]}} | slip}
+                                        for index, slip in enumerate(slips.values())}
+        write(self.folder, probed(Table=TABLE, Flow=flow))
+        self.assertEqual(self.probe("len(aws('events').list_rules()['Rules'])"), 4)
+        for text in slips:
+            dev.wait_for(text)
 
 
 class PluginStateMachines(Case):

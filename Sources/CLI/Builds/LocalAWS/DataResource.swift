@@ -60,6 +60,14 @@ public struct DataResource: Equatable {
     return name.range(of: #"\A[A-Za-z0-9_.-]{3,255}\z"#, options: .regularExpression) == nil
   }
 
+  var ruleCheck: RuleCheck? { type == "Events::Rule" ? RuleCheck(properties: properties) : nil }
+
+  /// The attributes that every user of this pool has.
+  public var requiredAttributes: [String] {
+    let schema: [JSONValue] = type == "Cognito::UserPool" ? properties["Schema"]?.arrayValue ?? [] : []
+    return schema.filter { $0["Required"] == true || $0["Required"] == "true" }.compactMap { $0["Name"]?.stringValue }
+  }
+
   /// The argument of `apply` in the server's program. A named resource keeps its data when its logical id changes.
   var request: JSONValue {
     let identity: UInt64 = StableHash.hash(type + " " + (name ?? "\(stack) \(logicalID)"))

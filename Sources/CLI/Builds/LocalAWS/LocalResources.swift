@@ -33,6 +33,10 @@ public final class LocalResources {
       }
       return outcome
     }
+    if let mistake = resource.ruleCheck?.typeMistake {
+      outcome.warning = "\(subject) is not created: \(mistake); correct its properties"
+      return outcome
+    }
     let key: String = resource.request["stack"]?.stringValue ?? ""
     if let known = outcomes[key], known.resource == resource { return known }
     // An edit must not wait for another attempt to install the server.
@@ -46,6 +50,8 @@ public final class LocalResources {
       } else if resource.hasInvalidTableName {
         let rule: String = "use 3 to 255 letters, digits and the characters _.- before you deploy"
         outcome.warning = "\(subject) has the name \"\(Shown.text(resource.name ?? ""))\", which DynamoDB refuses; \(rule)"
+      } else if let mistake = resource.ruleCheck?.mistake {
+        outcome.warning = "\(subject) may not work here, and AWS refuses it, because \(mistake); correct its properties"
       } else if resource.dropsTargets {
         outcome.warning = "\(subject) sends no events to functions of other stacks or to outside addresses"
       }

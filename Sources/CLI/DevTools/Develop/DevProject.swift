@@ -25,6 +25,8 @@ struct DevProject {
   private(set) var configuration: JSONValue = .null
   /// The ids of the local user pools, by logical id.
   private(set) var pools: [String: String] = [:]
+  /// The attributes that each of those pools requires, by its issuer.
+  private(set) var requiredAttributes: [String: [String]] = [:]
   /// The ids of the APIs whose methods require a key, but for which the project declares no usage plan. They get the plan `dev`.
   private(set) var apisWithoutPlan: [String] = []
 
@@ -210,6 +212,7 @@ struct DevProject {
     for outcome in reader.outcomes {
       guard let issuer = outcome.attributes["ProviderURL"], let id = outcome.attributes["Ref"], let aws = reader.aws else { continue }
       pools[outcome.resource.logicalID] = id
+      requiredAttributes[issuer] = outcome.resource.requiredAttributes
       members.append(JSONMember(issuer, ["address": .string("\(aws.server.plain.url)/\(id)")]))
     }
     return .object(members)

@@ -86,7 +86,7 @@ final class DevSession: DevelopmentSession {
 
   /// The snapshot with its application wrapped in a `DevApplication`.
   func wrapping(_ snapshot: Snapshot, of compiled: CompiledConfiguration) -> Snapshot {
-    tokens.serve(compiled.deployments.apis.flatMap(\.stages).map(\.plan), pools: project?.pools ?? [:])
+    tokens.serve(compiled.deployments.apis.flatMap(\.stages).map(\.plan), of: project)
     reader.aws?.server.set("apis", .object(apis.enumerated().map { JSONMember($1, .string("http://" + options.localAddress(ofAPI: $0))) }))
     if let project { RunningDev(options).store(project.configuration) }
     // An edit to an authorizer's code must apply to the next request.
@@ -128,7 +128,7 @@ final class DevSession: DevelopmentSession {
       services.lines(compiled.deployments.apis, local: reader),
       poolUsers(compiled.deployments.apis.flatMap(\.stages).map(\.plan)),
     ]
-    let lines: [String] = sections.joined().map(options.rewording)
+    let lines: [String] = RepeatedWarnings.merged(sections.joined().map(options.rewording))
     defer { (summary, lastFaults) = (lines, []) }
     if lines == summary {
       if !lastFaults.isEmpty { output.write("The errors are fixed; serving the current files.") }

@@ -18,6 +18,8 @@ final class TestTokenIssuer: Sendable {
     var stages: [StagePlan] = []
     /// The ids of the local user pools, by logical id.
     var pools: [String: String] = [:]
+    /// The attributes that each of those pools requires, by its issuer.
+    var requiredAttributes: [String: [String]] = [:]
   }
 
   private let service: AuthorizerService
@@ -28,7 +30,13 @@ final class TestTokenIssuer: Sendable {
 
   init(service: AuthorizerService, server: LocalServer?) { (self.service, self.server) = (service, server) }
 
-  func serve(_ stages: [StagePlan], pools: [String: String]) { state.withLock { ($0.stages, $0.pools) = (stages, pools) } }
+  func serve(_ stages: [StagePlan], of project: DevProject?) {
+    state.withLock {
+      $0.stages = stages
+      $0.pools = project?.pools ?? [:]
+      $0.requiredAttributes = project?.requiredAttributes ?? [:]
+    }
+  }
 
   /// Only programs on this machine get tokens. A browser sends `Origin` with every POST, so web pages do not.
   func respond(to request: LocalRequest, _ reply: LocalReply) {
@@ -77,7 +85,12 @@ final class TestTokenIssuer: Sendable {
     token.claims = body["claims"]?.objectValue ?? []
     if let seconds = body["expires_in"]?.intValue { token.lifetimeSeconds = min(max(seconds, -1_000_000_000), 1_000_000_000) }
     do throws(TestToken.Failure) {
-      let claims: JSONValue = try token.claims(for: state.withLock { $0.stages }, now: SystemTime().wall())
+      let current: State = state.withLock { $0 }
+      var claims: JSONValue = try token.claims(for: current.stages, now: SystemTime().wall())
+      let required: [String] = claims["token_use"] == "id" ? current.requiredAttributes[claims["iss"]?.stringValue ?? ""] ?? [] : []
+      for name in required where claims[name] == .none {
+        claims = claims.setting(name, name == "phone_number" ? "+15555550100" : "test-user")
+      }
       guard let text = signer?.token(claims: claims) else { return .message(500, "OpenSSL cannot sign the token.") }
       return AdminViews.response(["token": .string(text)])
     } catch { return refusal(of: token, error) }

@@ -50,7 +50,7 @@ def hint(text: str) -> None:
     global is_line_open
     if text not in shown:
         store(shown, text, None)
-        sys.stderr.write(("\nhint: " if is_line_open else "hint: ") + inputs.masked(text) + "\n")
+        sys.stderr.write(("\nhint: " if is_line_open else "hint: ") + inputs.masked(own_code.with_layer_sources(text)) + "\n")
         is_line_open = False
 
 
@@ -172,7 +172,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     optional = [text for text, (_, code) in [*start_errors.items(), *found] if "import " in code and code.split()[-1] not in undefined]
     earlier = [each for each in start_errors.items() if each[0] not in optional and (not found or re.search(CONSEQUENCE, str(found)))]
     hidden = [each for each in found[-10:] if each[0] in swallowed and advice(each[0], "", rules("Kinds"))
-              and each[0] != "KeyError: 'Item'" and not tracing().is_harmless(exceptions.get(each[0]))]
+              and each[0] != "KeyError: 'Item'" and not tracing().is_expected(exceptions.get(each[0]))]
     if has_failed and not re.search(CONSEQUENCE, str(found[-1:])):
         found = [each for each in found[-10:-1] if not tracing().is_harmless(exceptions.get(each[0]))] + found[-1:]
     causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])

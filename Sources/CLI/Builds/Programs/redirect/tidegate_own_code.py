@@ -57,6 +57,20 @@ def shown(file: str) -> str:
     return ("" if root == ROOT else "/opt/python/") + os.path.relpath(file, root)
 
 
+def with_layer_sources(text: str) -> str:
+    """Replaces each path in a layer with the project's own file, if exactly one has the same content."""
+    import re
+    project = importlib.import_module("tidegate_project")
+
+    def source(match: "re.Match[str]") -> str:
+        content = next(filter(None, (project.lines_of(root + match[1]) for root in roots[1:])), None)
+        files = [os.path.join(folder, match[1]) for folder, names in project.walk(project.PROJECT) if match[1].split("/")[0] in names]
+        equal = [file for file in files if project.lines_of(file) == content]
+        return os.path.relpath(equal[0], project.PROJECT) if len(equal) == 1 else match[0]
+
+    return re.sub(r"/opt/python/([\w/.-]+\.py)(?=:\d)", source, text)
+
+
 def locate(frames: "Iterable[tuple[FrameType, int]]") -> "tuple[str, str]":
     """The place and the text of the first line of the project's code among these frames."""
     for frame, number in frames:

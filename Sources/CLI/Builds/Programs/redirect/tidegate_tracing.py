@@ -96,6 +96,12 @@ def is_harmless(error: "Any") -> bool:
     return any(re.match(substitute, source(file, part)) for each in handlers if not each.name for part in each.body)
 
 
+def is_expected(error: "Any") -> bool:
+    """For an error of a successful call. Code that names a failed condition uses it, for example to write an item only once."""
+    file = error.__traceback__.tb_frame.f_code.co_filename if getattr(error, "__traceback__", None) else ""
+    return is_harmless(error) or all("ConditionalCheckFailed" in text for text in (str(error), "".join(project.lines_of(file))))
+
+
 def may_explain(caught: str, code: str, last: str) -> bool:
     """No caught error explains a failed import, and an optional field of the request does not explain an absent table or bucket."""
     is_field = caught.startswith(("KeyError", "TypeError")) and bool(re.search(r"request\.|\bevent\[|body\[", code))
