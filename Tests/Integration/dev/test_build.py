@@ -181,6 +181,17 @@ class Programs(BuildCase):
         self.check_program(built(function(Runtime="provided.al2"), "makefile"), "src/main.sh", "#!/bin/sh\n" + LOOP,
                            {"src/Makefile": "build-Hello:\n\tcp main.sh step\n\tinstall step $(ARTIFACTS_DIR)/bootstrap\n"})
 
+    def test_a_makefiles_python_and_pip_are_those_of_the_runtime(self) -> None:
+        tools = self.cache / "tools"
+        write(tools, dict.fromkeys(("python3", "pip"), "#!/bin/sh\nexit 1"))
+        for name in ("python3", "pip"):
+            (tools / name).chmod(0o755)
+        (tools / PYTHON).symlink_to("/usr/bin/" + PYTHON)
+        folder = self.project({"template.yaml": template(Hello=built(python(), "makefile")),
+                               "src/Makefile": "build-Hello:\n\tpip --version && python3 -V >$(ARTIFACTS_DIR)/index.py\n"})
+        done = command("build", folder=folder, environment=self.environment | {"PATH": f"{tools}:/usr/bin:/bin"})
+        self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_makefiles_that_write_into_the_project_do_not_start_each_other(self) -> None:
         metadata = {"Metadata": {"BuildMethod": "makefile", "WorkingDirectory": "src"}}
         dev = self.serve({"template.yaml": template(A={**function(), **metadata}, B={**function("/b"), **metadata}),

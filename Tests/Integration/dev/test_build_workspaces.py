@@ -63,6 +63,9 @@ class Python(ProductionCase):
             self.assertEqual(json.loads(dev.get("/price").body), {"cents": 1200}, dev.process.output)
             write(self.folder, {"packages/pricing/src/shop_pricing/__init__.py": "with_tax = abs"})
             self.assertEqual(json.loads(dev.get("/price").body), {"cents": 1000})
+            write(self.folder, {"packages/pricing/src/shop_pricing/__init__.py": "def with_tax(cents): return cents / 0"})
+            dev.get("/price")
+            dev.wait_for("hint: packages/pricing/src/shop_pricing/__init__.py:1: ZeroDivisionError")
 
     def test_siblings_come_from_their_source_and_the_rest_from_the_lock_above_the_template(self) -> None:
         self.project(self.workspace)

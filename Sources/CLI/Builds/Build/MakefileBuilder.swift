@@ -17,13 +17,15 @@ struct MakefileBuilder {
       throw FunctionError("\(BuildFiles.shown(home)) has no Makefile")
     }
     let working: String? = folder("WorkingDirectory")
-    let identity: [String] = ["make", makefile, project, working ?? "", source.id, python?.abi ?? ""]
+    let identity: [String] = ["make", makefile, project, working ?? "", source.id, python?.abi ?? "", python?.executable ?? ""]
     let output: String = try context.result(of: identity, inputs: [project, makefile], skipping: ["target"]) { output in
       guard let scratch = TemporaryFolder(prefix: "tidegate-build") else { throw FunctionError("cannot create a temporary folder") }
       if working == nil { try BuildFiles.copySource(project, to: scratch.path) }
       var command: ExternalCommand = ExternalCommand(
         ["make", "-f", makefile, "build-" + source.id], in: working ?? scratch.path, adding: ["ARTIFACTS_DIR": output])
-      if let python { command.environment["PATH"] = BuildFiles.parent(python.executable) + ":" + (command.environment["PATH"] ?? "") }
+      if let python {
+        command.environment["PATH"] = try folders(of: python).joined(separator: ":") + ":" + (command.environment["PATH"] ?? "")
+      }
       if let go = try nativeGo() { command.environment["PATH"] = go + ":" + (command.environment["PATH"] ?? "") }
       let sources: [String] = [project, makefile].map {
         BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames.union(["target"]))
@@ -34,6 +36,21 @@ struct MakefileBuilder {
       return []
     }
     return BuildProduct(folder: output)
+  }
+
+  /// The folders for PATH. The `python3` and `pip` beside an interpreter such as /usr/bin/python3.12 may be of another version.
+  private func folders(of python: PythonInterpreter) throws -> [String] {
+    let home: String = BuildFiles.parent(python.executable)
+    guard BuildFiles.name(python.executable).hasPrefix("python3."),
+      (try? ExternalCommand([python.executable, "-c", "import pip"]).run()) != nil
+    else { return [home] }
+    let launchers: String = try context.cache.entry("python", key: ["launchers", python.executable]) { folder in
+      for (name, options) in [("python", ""), ("python3", ""), ("pip", " -m pip"), ("pip3", " -m pip")] {
+        try BuildFiles.write("#!/bin/sh\nexec \(ExternalCommand.quoted(python.executable))\(options) \"$@\"\n", to: "\(folder)/\(name)")
+        chmod("\(folder)/\(name)", 0o755)
+      }
+    }
+    return [launchers, home]
   }
 
   /// A folder with a `go` that compiles for this machine, although the recipe sets GOARCH.

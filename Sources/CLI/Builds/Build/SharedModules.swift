@@ -61,11 +61,12 @@ struct SharedModules {
   private func copy(_ path: String) throws -> String {
     context.note(
       "warning: code imports \(Shown.text(BuildFiles.shown(path))) from outside its folder and layers; package it when you deploy")
-    return try context.result(of: ["module", path], inputs: [path]) { output in
-      let target: String = output + "/" + BuildFiles.name(path)
+    // The hints take a folder called `python` for the project's own code, as in a layer.
+    return try context.result(of: ["module", "python", path], inputs: [path]) { output in
+      let target: String = output + "/python/" + BuildFiles.name(path)
       try BuildFiles.isFolder(path)
         ? BuildFiles.copySource(path, to: target, skipping: BuildContext.generatedNames) : BuildFiles.copy(path, to: target)
       return []
-    }
+    } + "/python"
   }
 }

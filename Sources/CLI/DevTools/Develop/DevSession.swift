@@ -215,7 +215,9 @@ final class DevSession: DevelopmentSession {
     var listed: Set<String?> = []
     return compiled.configuration.listeners.filter { listed.insert($0.api).inserted }.flatMap { listener -> [String] in
       guard let api = compiled.deployments.apis.first(where: { $0.stages[0].plan.identity.apiID == listener.api }) else { return [] }
-      return api.stages.flatMap { stage -> [String] in
+      // Most applications route by path, and work only without a stage's prefix.
+      let stages = api.stages.filter { $0.plan.identity.stage == "$default" } + api.stages.filter { $0.plan.identity.stage != "$default" }
+      return stages.flatMap { stage -> [String] in
         let name: String = stage.plan.identity.stage
         let base: String = "http://\(listener.address)" + (name == "$default" || name == options.stage ? "" : "/\(name)")
         if stage.plan.webSocket != nil {

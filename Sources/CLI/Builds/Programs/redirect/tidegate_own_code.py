@@ -17,12 +17,13 @@ if TYPE_CHECKING:
     from typing import Any, Callable, Iterable
 
 ROOT: str = os.environ.get("LAMBDA_TASK_ROOT", os.getcwd()).rstrip("/") + "/"
+PROJECT: str = os.environ.get("TIDEGATE_PROJECT", ROOT)
 IS_PYTHON_2: bool = os.environ.get("TIDEGATE_DECLARED_RUNTIME") == "python2.7"
 CALLBACK: str = "__tidegate_caught__"
 EXIT_CALLBACK: str = "__tidegate_exits__"
 ESCAPE_CALLBACK: str = "__tidegate_escapes__"
 TOOL_SECONDS: int = 45
-# The folders of the function and of its layers.
+# The folders of the function, of its layers and of the project's packages.
 roots: "list[str]" = [ROOT]
 # The file and line of the latest `return` and `raise` statements that the current call has reached.
 exits: "collections.deque[tuple[str, int]]" = collections.deque(maxlen=30)
@@ -54,7 +55,16 @@ def contains(file: str) -> bool:
 
 def shown(file: str) -> str:
     root = next((each for each in roots if file.startswith(each)), ROOT)
+    if root != ROOT and is_project_package(root):
+        return os.path.relpath(file, PROJECT)
     return ("" if root == ROOT else "/opt/python/") + os.path.relpath(file, root)
+
+
+def is_project_package(folder: str) -> bool:
+    """Whether a folder of the module search path has the source of a sibling package, and not an environment or a cache."""
+    inner = folder[len(PROJECT):]
+    is_installed = folder.startswith((sys.prefix + "/", sys.base_prefix + "/")) or "/." in inner or "-packages" in inner
+    return folder.startswith(PROJECT + "/") and not is_installed and "/tidegate" not in inner
 
 
 def with_layer_sources(text: str) -> str:
@@ -64,9 +74,9 @@ def with_layer_sources(text: str) -> str:
 
     def source(match: "re.Match[str]") -> str:
         content = next(filter(None, (project.lines_of(root + match[1]) for root in roots[1:])), None)
-        files = [os.path.join(folder, match[1]) for folder, names in project.walk(project.PROJECT) if match[1].split("/")[0] in names]
+        files = [os.path.join(folder, match[1]) for folder, names in project.walk(PROJECT) if match[1].split("/")[0] in names]
         equal = [file for file in files if project.lines_of(file) == content]
-        return os.path.relpath(equal[0], project.PROJECT) if len(equal) == 1 else match[0]
+        return os.path.relpath(equal[0], PROJECT) if len(equal) == 1 else match[0]
 
     return re.sub(r"/opt/python/([\w/.-]+\.py)(?=:\d)", source, text)
 
@@ -162,7 +172,7 @@ def install(on_caught: "Callable[..., None]") -> None:
     setattr(builtins, CALLBACK, on_caught)
     setattr(builtins, EXIT_CALLBACK, functools.partial(exits.append))  # Packages hash builtins; Python 3.7 cannot hash this method.
     setattr(builtins, ESCAPE_CALLBACK, lambda: escaped.append(sys.exc_info()[1]))
-    roots.extend(folder + "/" for folder in sys.path if folder.endswith("/python"))
+    roots.extend(folder + "/" for folder in sys.path if folder.endswith("/python") or is_project_package(folder))
     if IS_PYTHON_2 or os.environ.get("AWS_EXECUTION_ENV", "").endswith("python3.6"):
         # These run on a newer Python, whose own modules must not be hidden by backports such as `futures` and `dataclasses`.
         sys.path.sort(key=lambda folder: not (folder + "/").startswith(ROOT) and folder != os.path.dirname(os.__file__))

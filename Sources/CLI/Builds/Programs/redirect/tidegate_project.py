@@ -9,13 +9,12 @@ import sys
 import time
 import traceback
 
-from tidegate_own_code import ROOT, contains, installed_names, shown
+from tidegate_own_code import PROJECT, ROOT, contains, installed_names, shown
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any, Iterator
 
-PROJECT: str = os.environ.get("TIDEGATE_PROJECT", ROOT)
 FOLDERS_MAX: int = 500
 MODULES_MAX: int = 200
 # Well within the 10 s that a function has for its start.
