@@ -1,7 +1,7 @@
 """`tidegate dev` runs a framework's application whose settings file is not in the repository."""
 from support.harness import full_only
 from support.registries import BuildCase, wheel
-from support.serverless import FRAMEWORKS, WITH_CHALICE, command, template
+from support.serverless import FRAMEWORKS, WITH_CHALICE, Dev, command, template
 
 CHALICE: str = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return 'served'\n"
 FLASK: str = "from flask import Flask\nweb = Flask(__name__)\n@web.route('/a')\ndef show(): return 'served'\n"
@@ -26,6 +26,13 @@ class DefaultSettings(BuildCase):
         self.assertRegex(dev.process.output, "table Links +links")
         self.assertIn("`tidegate dev api/.chalice/broken.yaml` shows them", dev.process.output)
         self.assert_only_files(files)
+
+    def test_projects_with_the_same_default_settings_do_not_get_each_others_routes(self) -> None:
+        self.environment |= WITH_CHALICE
+        folder = self.project({f"{name}/app.py": CHALICE.replace("served", name) for name in ("one", "two")})
+        for name in ("one", "two", "one"):
+            with Dev(folder / name, environment=self.environment) as dev:
+                self.assert_body(dev, name, "/api/a")
 
     def test_a_cdk_application_is_synthesized(self) -> None:
         self.use_any_installer()

@@ -128,7 +128,7 @@ public struct FrameworkProject: Codable, Sendable {
 
   private var identity: [String] {
     [
-      sample ?? marker, defaultRegion, JSONValue(texts: settings).text(), CDKHooks.node, CDKHooks.python, ZappaGenerator.script,
+      marker, sample ?? "", defaultRegion, JSONValue(texts: settings).text(), CDKHooks.node, CDKHooks.python, ZappaGenerator.script,
       ChaliceGenerator.script,
     ]
       + (kind == .cdk ? [] : TerraformGenerator.files.values.sorted()) + (hasSiblings ? ["siblings"] : [])
