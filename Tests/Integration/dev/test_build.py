@@ -243,7 +243,10 @@ class Production(BuildCase):
         self.npm.publish("left", "1.0.0")
         folder = self.project({
             "template.yaml": template(Python=python("/python", CodeUri=".", Layers=[{"Fn::Sub": POWERTOOLS}]),
-                                      Typed=built(function("/typed"), "esbuild"), Node=function("/node", CodeUri="node")),
+                                      Typed=built(function("/typed"), "esbuild"), Node=function("/node", CodeUri="node"),
+                                      Packaged=function("/packaged", CodeUri="wrapped", Handler="node_modules/wrap/dist/a.handler")),
+            "wrapped/package.json": {"dependencies": {"wrap": "file:../wrap"}}, "wrap/dist/a.js": returning("wrap"),
+            "wrap/package.json": {"name": "wrap", "version": "1.0.0"},
             "index.py": versions("top", "aws_lambda_powertools"), "requirements.txt": "top", "node/index.js": requiring("left"),
             "src/index.ts": TYPESCRIPT, "shared/word.ts": "export const word = 'one';", "package.json": {"dependencies": {"left": "1"}}})
         done = command("build", folder=folder, environment=self.environment)
@@ -257,8 +260,8 @@ class Production(BuildCase):
             gateway = node_with(settings, {}, self.environment)
             shutil.copytree(folder, gateway.folder / "app")
             with gateway:
-                bodies = [get(gateway.port(), path).body.decode() for path in ("/python", "/typed", "/node")]
-                self.assertEqual(bodies, ["1.0 2.9", "one left@1.0.0", "left@1.0.0"], gateway.process.output)
+                bodies = [get(gateway.port(), path).body.decode() for path in ("/python", "/typed", "/node", "/packaged")]
+                self.assertEqual(bodies, ["1.0 2.9", "one left@1.0.0", "left@1.0.0", "wrap"], gateway.process.output)
 
     def test_a_missing_or_outdated_build_is_refused(self) -> None:
         folder = self.project({"template.yaml": template(Hello=function()), "src/index.js": returning("hi"),
@@ -283,7 +286,9 @@ class Production(BuildCase):
     def test_an_absent_handler_is_named_and_absent_output_fails_the_build(self) -> None:
         layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}
         present = {"Plain": python("/a", Handler="lib/own.handler"), "Node": function("/b", Handler="lib/own.handler"),
-                   "Layered": python("/c", Handler="shared.handler", Layers=[{"Ref": "Common"}]), "Common": layer}
+                   "Layered": python("/c", Handler="shared.handler", Layers=[{"Ref": "Common"}]), "Common": layer,
+                   "Absolute": function("/d", Handler="/var/task/lib/own.handler"),
+                   "Wrapped": function("/e", Handler="dist/run.sh", Environment={"Variables": {"AWS_LAMBDA_EXEC_WRAPPER": "/opt/run"}})}
         files = {"src/lib/own.py": "", "src/lib/own.mjs": "", "src/lib/other.txt": "", "layer/python/shared.py": ""}
         for absent, status, text in ((python(Handler="lib.other.handler"), 0, "Hello cannot start, because src has no lib/other.py"),
                                      (function(Handler="dist/main.handler"), 1, "cannot build Hello: src has no dist/main.js")):

@@ -82,7 +82,8 @@ public struct BuildCommand {
         throw FunctionError("cannot build \(Shown.text(absent.id)): its code \(Shown.text(absent.path)) does not exist")
       }
       if let built {
-        try HandlerCheck(recipe: recipe, built: built).run(in: context)
+        let function: StackDefinition.Function? = stack.functions.first { $0.logicalID == recipe.logicalID }
+        try HandlerCheck(recipe: recipe, built: built, environment: function?.definition.environment).run(in: context)
         manifest.functions[recipe.logicalID] = try export(built, to: folder, context)
       } else {
         try report(unbuilt: recipe, as: name, context)

@@ -6,11 +6,16 @@ import Functions
 import Runtime
 
 struct HandlerCheck {
+  /// With one of these variables, a handler need not be where its name says.
+  private static let redirections: [String] = ["AWS_LAMBDA_EXEC_WRAPPER", "PYTHONPATH", "NODE_PATH", "NODE_OPTIONS"]
+
   let recipe: BuildRecipe
   /// With the folders of the cache.
   let built: BuiltFunction
+  /// Nil if the function lacks a value, so that its variables are unknown.
+  let environment: [String: String]?
 
-  /// The absent output of a compiler is an error. Any other absent module is a warning, because a wrapper may supply it.
+  /// The absent output of a compiler is an error. Any other absent module is a warning, because the node may supply it.
   func run(in context: BuildContext) throws {
     guard let family = LambdaRuntime(recipe.runtime)?.family, [.python, .node].contains(family), !recipe.hasCommand,
       recipe.code?.metadata["SkipBuild"] != true, let code = built.code ?? recipe.code?.path
@@ -18,7 +23,8 @@ struct HandlerCheck {
     let layers: [String] = recipe.layers.map { built.layers[$0.id] ?? $0.path }
     // A zip file or a layer at AWS may have any module.
     guard recipe.remoteLayers.count == built.replacedLayers.count, ([code] + layers).allSatisfy(BuildFiles.isFolder) else { return }
-    let handler: String = built.handler ?? recipe.handler
+    let handler: String = String((built.handler ?? recipe.handler).trimmingPrefix("/var/task/"))
+    guard let environment, !handler.hasPrefix("/"), HandlerCheck.redirections.allSatisfy({ environment[$0] == nil }) else { return }
     let isNode: Bool = family == .node
     let module: String = isNode ? NodeHandler(handler).module : handler.split { "./".contains($0) }.dropLast().joined(separator: "/")
     let homes: [String] =
@@ -27,10 +33,10 @@ struct HandlerCheck {
       : ["python", "python/lib/\(recipe.runtime)/site-packages"]
     let own: [String] = [code] + (isNode ? [code + "/node_modules"] : [])
     let folders: [String] = own + built.packages + layers.flatMap { layer in homes.map { "\(layer)/\($0)" } }
-    let isInLayer: Bool = handler.hasPrefix("/opt/") && !layers.isEmpty
-    guard !isInLayer, !folders.contains(where: { HandlerCheck.exists(BuildFiles.absolute(module, in: $0)) }) else { return }
+    guard !folders.contains(where: { HandlerCheck.exists(BuildFiles.absolute(module, in: $0)) }) else { return }
     let name: String = Shown.text(recipe.logicalID)
-    let problem: String = "\(Shown.text(BuildFiles.shown(code))) has no \(Shown.text(module))\(isNode ? ".js" : ".py") for its handler"
+    let place: String = built.code == nil ? Shown.text(BuildFiles.shown(code)) : "the output of its build"
+    let problem: String = "\(place) has no \(Shown.text(module))\(isNode ? ".js" : ".py") for its handler"
     if isNode, Bundler.isOutput(module) {
       throw FunctionError("cannot build \(name): \(problem); run the project's build first, correct the handler, or pass --skip \(name)")
     }

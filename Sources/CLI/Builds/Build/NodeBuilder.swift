@@ -29,7 +29,7 @@ struct NodeBuilder {
       let module: String = BuildFiles.absolute(handler.module, in: source.path)
       let modules: [String] = try packages(in: folders(above: module, of: source))
       if context.isProduction, !recipe.hasCommand { try NodeImports.checkBuilt(for: module, in: modules) }
-      return BuildProduct(packages: modules)
+      return BuildProduct(folder: try copy(of: source, withPackageOf: handler, among: modules), packages: modules)
     }
     var folders: [String] = folders(above: bundler.entry, of: source)
     // A service of a monorepo may have no manifest of its own.
@@ -54,6 +54,20 @@ struct NodeBuilder {
       product.packages += try sdk(besides: product.packages)
     }
     return product
+  }
+
+  /// A copy of the code with its `node_modules`, for a handler such as `node_modules/datadog-lambda-js/dist/handler.handler`.
+  /// Nil for any other handler, and if the code has that package itself.
+  private func copy(of source: BuildRecipe.Source, withPackageOf handler: NodeHandler, among modules: [String]) throws -> String? {
+    guard let inner = handler.module.firstMatch(of: #/^(?:\./|/var/task/)?node_modules/((?:@[^/]+/)?[^/]+)/#)?.1,
+      !BuildFiles.exists("\(source.path)/node_modules/\(inner)"),
+      let installed = modules.first(where: { BuildFiles.exists("\($0)/\(inner)") })
+    else { return nil }
+    return try context.result(of: ["with packages", source.path, installed], inputs: [source.path]) { output in
+      try BuildFiles.copySource(source.path, to: output, skipping: BuildContext.generatedNames)
+      try BuildFiles.copy(installed, to: output + "/node_modules")
+      return []
+    }
   }
 
   /// Whether a layer is absent or has only TypeScript. Warns of the latter.
