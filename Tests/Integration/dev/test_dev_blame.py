@@ -279,11 +279,15 @@ class Blame(BuildCase):
             folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": code, "requirements.txt": "aws-cdk-lib"})
             self.assertIn(step, command("dev", folder=folder, environment=self.environment).stderr)
 
-    def test_a_project_without_requirements_learns_all_absent_imports(self) -> None:
+    def test_a_hint_names_all_absent_imports(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=python()), "src/near.py": "",
                           "src/index.py": "import far\nimport csv\nimport near\nfrom remote.forms import Form"})
         dev.get("/hello")
         dev.wait_for("not installed either: remote")
+        write(self.folder, {"src/requirements.txt": "", "src/index.py": "import strawberry\nimport distant"})
+        dev.get("/hello")
+        dev.wait_for("not installed either: distant")
+        self.assertIn("the package for strawberry is strawberry-graphql", dev.process.output)
 
     def test_warnings_at_the_start_name_their_cause_once(self) -> None:
         upload = {"s3": {"bucket": "<your bucket>", "existing": True}}

@@ -105,6 +105,9 @@ class Mistakes(BuildCase):
         folder = self.project({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": code})
         done = command("invoke", "Hello", "--payload", '{"request": {"userAttributes": {}}}', folder=folder, environment=self.environment)
         self.assertIn("read event['request']['userAttributes']", done.stderr)
+        (folder / "src/index.py").write_text("def handler(event, context):\n    event.get('pathParameters')['id']")
+        done = command("invoke", "Hello", "--payload", '{"path": {"id": "1"}}', folder=folder, environment=self.environment)
+        self.assertIn("read event['path']", done.stderr)
 
     def test_the_scratch_folder_has_room_for_the_name_of_a_unix_socket(self) -> None:
         code = "from multiprocessing.connection import Listener\ndef handler(*_): return {'statusCode': 200, 'body': Listener().address}"

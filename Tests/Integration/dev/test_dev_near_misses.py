@@ -35,6 +35,12 @@ def download(event):
     client.sock = socket.create_connection(("127.0.0.1", os.environ["AWS_ENDPOINT_URL"].split(":")[-1]))
     client.request("GET", "/a.csv")
     json.load(client.getresponse())
+def form(event):
+    fields = {"email": 1}
+    fields[b"email"]
+def page(event):
+    import jinja2
+    jinja2.Environment(loader=jinja2.FileSystemLoader("web/dist")).get_template("a.html")
 def driver(event):
     os.getenv("DB_HOST")
     code = "try: raise OSError('could not connect')\\nexcept OSError: import logging; logging.exception('')"
@@ -52,10 +58,11 @@ class NearMisses(BuildCase):
                          Clients={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "clients_dev"}},
                          Orders={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "Orders-Dev"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "libs/prices/setup.cfg": "", "libs/prices/prices/net.py": "",
-                          "src/users/names.py": ""})
+                          "src/users/names.py": "", "src/web/package.json": {"scripts": {"build": "vite build"}}})
         steps = {"library": "copy libs/prices/prices into", "path": "/hello has no path parameter", "table": "existing table Orders-Dev",
                  "staged": "existing table clients_dev", "prefixed": "write `from users import names`",
                  "foreign": "if store comes from a package", "download": "cp FILE s3://reports/KEY", "driver": "--env DB_HOST=",
+                 "form": "`fields` has that key as 'email'", "page": "npm run build` in web/",
                  "unquoted": '(index.py:8), write "input" there', "server": "(db.invalid), which you can change with --env STORE_URL="}
         for case, text in steps.items():
             dev.get("/hello?" + case)

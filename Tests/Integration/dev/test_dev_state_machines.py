@@ -50,8 +50,9 @@ class SAMStateMachines(Case):
         write(self.folder, probed(Table=TABLE, Flow=flow))
         self.assertEqual(self.probe(f"[len(aws('events').list_rules()['Rules']), {IDS}]"), [0, ["shop"]])
         dev.wait_for("is skipped; give it a Pattern")
-        named = {"Type": "EventBridgeRule", "Properties": {"Pattern": {"source": ["shop"]}, "RuleName": "named", "EventBusName": "own"}}
-        for keys in (["Ordered"], ["Renamed"], []):
+        named = {"Type": "EventBridgeRule", "Properties": {"Pattern": {"source": ["shop"]}, "EventBusName": "own"}}
+        for keys, name in ((["Ordered"], "first"), (["Renamed"], "first"), (["Renamed"], "second"), ([], "")):
+            named["Properties"]["RuleName"] = name
             flow["Properties"]["Events"] = dict.fromkeys(keys, named)
             write(self.folder, probed(Table=TABLE, Flow=flow, Bus=resource("Events::EventBus", Name="own")))
             self.assertEqual(self.probe("len(aws('events').list_rules(EventBusName='own')['Rules'])"), len(keys))

@@ -349,13 +349,13 @@ class Services(BuildCase):
         program += "const authorizer = {name: 'outside', arn: process.env.OUTSIDE};"
         program += "all.functions.app.events = [{http: {method: 'GET', path: 'a', summary: 'A', authorizer}}, {http: 'GET b', sqs: 'x'}];"
         program += "all.functions.app.events.push({http: {method: 'GET', path: 'c', authorizer: process.env.OUTSIDE}});"
-        program += "all.functions.app.events.push({http: {method: 'GET', path: 'd', authorizer: {authorizerId: process.env.OUTSIDE}}});"
+        program += "all.functions.app.events.push({http: {method: 'GET', path: 'd', authorizer: {type: 'CUSTOM', authorizerId: null}}});"
         program += "all.functions.own = {handler: 'app.handler', url: {authorizer: process.env.OUTSIDE}};"
         dev = self.serve({"serverless.js": program + "module.exports = all", "app.js": CODE})
         self.assertIn(b"the authorizer's empty ARN", dev.get("/dev/a").body)
         self.assertEqual([dev.get(path).status for path in ("/dev/a", "/dev/d")], [501, 501])
         self.assert_body(dev, "a-undefined", "/dev/b")
-        for text in ("the authorizer's `arn` is empty", '"undefined": provider.environment.WORD;', "give that event its own list item"):
+        for text in ("the authorizer's `arn` is empty", '"undefined": provider.environment.WORD,', "give that event its own list item"):
             self.assertIn(text, dev.process.output)
         self.assertIn("routes of app, own are open", dev.process.output)
         self.assertNotIn("`summary`", dev.process.output)

@@ -70,7 +70,9 @@ public struct DataResource: Equatable {
 
   /// The argument of `apply` in the server's program. A named resource keeps its data when its logical id changes.
   var request: JSONValue {
-    let identity: UInt64 = StableHash.hash(type + " " + (name ?? "\(stack) \(logicalID)"))
+    // A rule with another name is a new one, so that the old one is deleted.
+    let ruleName: String = type == "Events::Rule" ? properties["Name"]?.text() ?? "" : ""
+    let identity: UInt64 = StableHash.hash(type + " " + (name ?? "\(stack) \(logicalID)") + ruleName)
     return [
       "stack": .string("tidegate-" + String(identity, radix: 36)), "type": .string("AWS::" + type), "properties": properties,
       "name": name.map(JSONValue.string) ?? .null, "keep": .bool(keepsExisting),

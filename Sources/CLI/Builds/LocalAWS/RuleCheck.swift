@@ -15,6 +15,7 @@ struct RuleCheck {
 
   var mistake: String? {
     if let pattern = properties["EventPattern"], pattern != .null {
+      if pattern.objectValue?.isEmpty == true { return "its pattern is empty" }
       do throws(TriggerError) { _ = try EventPattern(pattern.stringValue ?? pattern.text()) } catch {
         return "its pattern is wrong: " + error.description.dropFirst(error.message.count + 1).dropLast()
       }
@@ -26,6 +27,8 @@ struct RuleCheck {
       return "its State must be ENABLED or DISABLED"
     }
     for target in properties["Targets"]?.arrayValue ?? [] {
+      let inputs: [String] = ["Input", "InputPath", "InputTransformer"].filter { target[$0] != .none && target[$0] != .null }
+      if inputs.count > 1 { return "a target has both \(inputs[0]) and \(inputs[1])" }
       if let input = target["Input"]?.stringValue, (try? JSONValue.parse(input)) == nil { return "its Input must be JSON" }
       if target["InputPath"]?.stringValue?.hasPrefix("$") == false { return "its InputPath must start with $" }
     }

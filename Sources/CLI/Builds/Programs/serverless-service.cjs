@@ -22,7 +22,7 @@ function checkService(result, report) {
     for (const [name, settings] of Object.entries(functions)) {
       if (!Array.isArray(settings?.events)) continue;
       settings.events = settings.events.filter((event) => isDefinedEvent(name, event, report));
-      for (const event of settings.events) markUndefinedARN((event?.http ?? event?.websocket)?.authorizer, functions);
+      for (const route of routesOf(settings)) markUndefinedAuthorizer(route?.authorizer, functions);
     }
     for (const authorizer of Object.values(result.provider.httpApi?.authorizers ?? {})) {
       if (isUnset(authorizer, 'functionArn') && !authorizer.functionName) authorizer.functionArn = '';
@@ -64,9 +64,12 @@ function omitUndefinedReferences(values, report) {
 }
 
 // Without its `arn`, the `name` would have to be a function of the service. An empty ARN blocks only the routes of this authorizer.
-function markUndefinedARN(authorizer, functions) {
-  if (!isUnset(authorizer, 'arn') && !isUnset(authorizer, 'authorizerId')) return;
-  if (!authorizer.arn && !authorizer.authorizerId && !Object.hasOwn(functions, authorizer.name)) authorizer.arn = '';
+function markUndefinedAuthorizer(authorizer, functions) {
+  const keys = ['authorizerId', 'id', 'arn'];
+  const unset = keys.find((key) => isUnset(authorizer, key));
+  if (!unset || keys.some((key) => authorizer[key]) || Object.hasOwn(functions, authorizer.name)) return;
+  // An id that no template declares blocks its routes, and the check for this word names the place.
+  if (unset !== 'id' || !authorizer.name) authorizer[unset] = unset === 'arn' ? '' : 'undefined';
 }
 
 // The paths of strings such as `orders-undefined`. Prose and code have spaces.

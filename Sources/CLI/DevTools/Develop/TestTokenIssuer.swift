@@ -12,6 +12,8 @@ import Runtime
 final class TestTokenIssuer: Sendable {
   /// On the listeners of `tidegate dev`. A POST with JSON gets a token.
   static let path: String = "/.tidegate/token"
+  /// For the standard attributes that have a format.
+  private static let sampleAttributes: [String: JSONValue] = ["phone_number": "+15555550100", "birthdate": "2000-01-01", "updated_at": 0]
 
   private struct State: Sendable {
     var signer: TokenSigner?
@@ -89,7 +91,7 @@ final class TestTokenIssuer: Sendable {
       var claims: JSONValue = try token.claims(for: current.stages, now: SystemTime().wall())
       let required: [String] = claims["token_use"] == "id" ? current.requiredAttributes[claims["iss"]?.stringValue ?? ""] ?? [] : []
       for name in required where claims[name] == .none {
-        claims = claims.setting(name, name == "phone_number" ? "+15555550100" : "test-user")
+        claims = claims.setting(name, TestTokenIssuer.sampleAttributes[name] ?? "test-user")
       }
       guard let text = signer?.token(claims: claims) else { return .message(500, "OpenSSL cannot sign the token.") }
       return AdminViews.response(["token": .string(text)])

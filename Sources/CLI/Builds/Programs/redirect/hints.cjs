@@ -56,7 +56,11 @@ function sourceMap(file) {
 }
 
 /** @type {(file: string) => string} */
-const shortPath = (file) => path.relative(file.startsWith(`${root}/`) ? root : process.env.TIDEGATE_PROJECT, file);
+function shortPath(file) {
+  const short = path.relative(file.startsWith(`${root}/`) ? root : process.env.TIDEGATE_PROJECT, file);
+  // A layer runs from a temporary copy.
+  return short.replace(/^\.\.\/.*?\/functions\/work\/[^/]+\/\d+\//, '/opt/');
+}
 
 /** @type {(error: Error) => {file: string, line: number} | undefined} */
 function ownFrame(error) {

@@ -186,7 +186,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     for text, (where, code) in reported if unreachable else causes:
         step = derive_steps().get(text) or start_steps.get(text) or next_step(text, code)
         if not step.endswith(tuple(given)):
-            hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else ''}")
+            hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else project.further_imports(text)}")
         given.append(step)
         is_open = re.search(inputs.ABSENCE, text) and not re.match("Import|Module", text) and not re.match("because|send|create|`", step)
         suspects_variables |= bool(is_open or kind_of(step) in ("setting", "refusal") or re.search(r"--env \S+=", step))

@@ -51,8 +51,9 @@ def access_step(error: BaseException, name: str, value: object, code: str) -> st
     near = f'{name}["{attribute}"]' if type(value) is dict and attribute in value else similar(attribute, list(object.__dir__(value)))
     home = getattr(sys.modules.get(type(value).__module__), "__file__", None) or ""
     fields = [each for each in getattr(value, "__dict__", ()) if not each.startswith("_")][:12]
-    if fields and not near and own_code.contains(home):
-        return f"`{name}` is a {kind} with {', '.join(fields)}; use one of those, or set self.{attribute} in {own_code.shown(home)}"
+    if not near and own_code.contains(home):
+        choice = f" with {', '.join(fields)}; use one of those, or" if fields else ";"
+        return f"`{name}` is a {kind}{choice} set self.{attribute} in {own_code.shown(home)}"
     return f"`{name}` is a {kind}; " + (near and f"write {near}, or ") + f"supply an object that has {attribute}"
 
 

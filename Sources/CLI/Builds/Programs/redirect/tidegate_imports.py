@@ -17,7 +17,8 @@ from tidegate_tracing import source, statements
 PACKAGES: "dict[str, str]" = {
     "bs4": "beautifulsoup4", "Crypto": "pycryptodome", "cv2": "opencv-python-headless", "fitz": "PyMuPDF", "jwt": "PyJWT",
     "mysql": "mysql-connector-python", "MySQLdb": "mysqlclient", "OpenSSL": "pyOpenSSL", "PIL": "Pillow", "psycopg2": "psycopg2-binary",
-    "rest_framework": "djangorestframework", "sklearn": "scikit-learn", "telegram": "python-telegram-bot", "yaml": "PyYAML",
+    "rest_framework": "djangorestframework", "sklearn": "scikit-learn", "strawberry": "strawberry-graphql",
+    "telegram": "python-telegram-bot", "yaml": "PyYAML",
     **{name: "python-" + name for name in ("dateutil", "decouple", "docx", "dotenv", "jose", "magic", "multipart", "slugify")},
 }
 
@@ -33,7 +34,7 @@ def package_step(error: BaseException) -> str:
     if module in PACKAGES and module != "psycopg2" and project.release(file)[0].lower() == module.lower():
         return f"because the package {module} is probably not the one that is meant, require {PACKAGES[module]} in its place"
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
-    if module not in PACKAGES or "TIDEGATE_ZIP" in os.environ or project.holders(module, project.PROJECT):
+    if module not in PACKAGES or "TIDEGATE_ZIP" in os.environ or project.holders(module, own_code.PROJECT):
         return ""
     listed = re.findall(r"(?m)^[\w.-]+", "".join(project.lines_of(own_code.ROOT + "requirements.txt")).lower())
     if PACKAGES[module].lower() in listed:
@@ -65,7 +66,7 @@ def is_unused(file: str, node: "Any") -> bool:
     names = [each.asname or each.name for each in node.names]
     # The template may name an imported handler. A module of the project may register routes when it is imported.
     is_handler = os.environ.get("_HANDLER", "").split(".")[-1] in names
-    if "*" in names or is_handler or getattr(node, "level", None) or project.holders(module.split(".")[0], project.PROJECT):
+    if "*" in names or is_handler or getattr(node, "level", None) or project.holders(module.split(".")[0], own_code.PROJECT):
         return False
     return all(len(project.definitions(rf"\b({name})\b")) == 1 for name in names)
 

@@ -258,7 +258,7 @@ def absence(error: BaseException) -> str:
     if name:
         # Either the name is an absent file, or another module has taken the place of one.
         module = name[2].replace(".", "/")
-        folders = [each for each in (own_code.ROOT + module, os.path.join(project.PROJECT, module)) if os.path.isdir(each)]
+        folders = [each for each in (own_code.ROOT + module, os.path.join(own_code.PROJECT, module)) if os.path.isdir(each)]
         paths = [own_code.shown(f"{each}/{name[1]}.py") for each in folders] + [module + ".py"]
         return next(filter(None, map(project.uncommitted, paths)), "")
     if isinstance(error, KeyError) and type(frames[-1].f_locals.get("event")) is dict and "wsgi.input" in frames[-1].f_locals["event"]:

@@ -16,7 +16,7 @@ import tidegate_own_code as own_code
 import tidegate_project as project
 from tidegate_exits import guard, unbound_step
 from tidegate_imports import package_step, skipped_import_step, submodule_step, unused_step
-from tidegate_packages import extra_step, innermost, last_line
+from tidegate_packages import extra_step, innermost, last_line, template_step
 from tidegate_tracing import bindings, quoted, source, statement, statements, suppliers, trace
 
 UNKNOWN: object = object()
@@ -89,8 +89,9 @@ def release_step(error: BaseException) -> str:
         if own_code.contains(path) and loading and getattr(members.get("__spec__"), "_initializing", not members):
             return f"because {own_code.shown(path)} imports this file before it defines {name}, move this import into a function"
         if own_code.contains(path) and not re.search(rf"(?m)^[^#\n]*\b{name}\b", "".join(linecache.getlines(path))):
-            homes = project.holders(name, project.PROJECT) if path.endswith("/__init__.py") and not edit else []
-            edit = edit or "".join(f"move the module {name} from {os.path.relpath(each, project.PROJECT)}/ beside it" for each in homes[:1])
+            homes = project.holders(name, own_code.PROJECT) if path.endswith("/__init__.py") and not edit else []
+            edit = edit or "".join(f"move the module {name} from {os.path.relpath(each, own_code.PROJECT)}/ beside it"
+                                   for each in homes[:1])
             step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
             return f"because {own_code.shown(path)} has no {name}, {step}"
     if user and re.search(r"\b(is|was|been) (removed|moved|renamed|deprecated)|no longer supported", str(error)):
@@ -197,15 +198,20 @@ def early_call_step(error: BaseException) -> str:
 
 def visible_cause(error: BaseException) -> str:
     """The step for an error whose cause can be seen without following any value."""
-    return package_step(error) or early_call_step(error) or inputs.absence(error) or mistake(error) or submodule_step(error)
+    step = package_step(error) or template_step(error) or early_call_step(error)
+    return step or inputs.absence(error) or mistake(error) or submodule_step(error)
 
 
 def spelling_step(error: BaseException, values: "dict[str, Any]", code: str) -> str:
-    """For a key that differs only in case. No request can change that for some headers, such as Authorization on a REST API."""
-    wanted = str(error.args[0]) if type(error) is KeyError and error.args else ""
-    reads = [f"[{quote}{wanted}{quote}]" for quote in "'\""]
+    """For a key that differs only in case, or is bytes in one place and text in the other. A request cannot always change that."""
+    def plain(key: object) -> str:
+        return key.decode(errors="replace") if type(key) is bytes else str(key)
+
+    wanted = error.args[0] if type(error) is KeyError and error.args else ""
+    reads = [f"[{prefix}{quote}{plain(wanted)}{quote}]" for quote in "'\"" for prefix in ("", "b")]
     maps = {name: each for name, each in values.items() if type(each) is dict and any(name + read in code for read in reads)}
-    found = [(name, key) for name, each in maps.items() for key in each if wanted not in each and str(key).lower() == wanted.lower()]
+    found = [(name, key) for name, each in maps.items() for key in each
+             if wanted not in each and plain(key).lower() == plain(wanted).lower()]
     step = "use that spelling in the code, or correct it where the key comes from"
     return "".join(f"because `{name}` has that key as {key!r}, {step}" for name, key in found[:1])
 

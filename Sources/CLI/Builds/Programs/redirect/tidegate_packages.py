@@ -47,6 +47,20 @@ def content_step(error: BaseException, values: "dict[str, Any]") -> str:
     return f"check that the file in `{files[0]}` has content that this call accepts, or " if is_written else ""
 
 
+def template_step(error: BaseException) -> str:
+    """For a template that Jinja has not found in the folder which the application gave it."""
+    if type(error).__name__ != "TemplateNotFound":
+        return ""
+    held = [frame.f_locals.get(name) for frame, _ in traceback.walk_tb(error.__traceback__) for name in ("self", "loader")]
+    folders = [folder for each in held for folder in getattr(each, "__dict__", {}).get("searchpath", ())]
+    paths = [os.path.abspath(os.path.join(folder, str(getattr(error, "name", "")))) for folder in folders]
+    path = next((each[len(own_code.ROOT):] for each in paths if each.startswith(own_code.ROOT)), "")
+    output = re.match(r"(|.*/)(dist|build|out)/", path)
+    if output and '"build"' in "".join(project.lines_of(f"{own_code.ROOT}{output[1]}package.json")):
+        return f"because {path} is the output of a build, run `npm install && npm run build` in {output[1] or 'the folder of the code'}"
+    return path and (project.absent_file(path) or f"because templates are looked up there, create {path} in the code's folder")
+
+
 def extra_step(file: str, wanted: str) -> str:
     """For a name that a package's module imports only if it can. Extras that are named like the module are preferred."""
     name, version = project.release(file)

@@ -209,9 +209,7 @@ def module_advice(name: str, code: str) -> str:
     if any(name in each.get("INSTALLED_APPS", ()) for each in modules()):
         return f"INSTALLED_APPS lists {name}; remove that entry, or require its package, whose name often begins with django-"
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
-        step = f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
-        others = ", ".join(sorted(absent_imports() - {name})[:12])
-        return step + (others and "; these imports are not installed either: " + others)
+        return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
     return ""
 
 
@@ -237,12 +235,16 @@ def respelled_module(name: str, package_file: str) -> str:
     return next((each[:-3] for each in files if each.replace("_", "").lower() == name.replace("_", "").lower() + ".py"), "")
 
 
-def absent_imports() -> "set[str]":
-    """The modules that the function's files always import, and that neither Python nor the project has."""
+def further_imports(error: str) -> str:
+    """What to append to the step for an absent package: the other modules that the function's files always import, and that are absent."""
     from importlib.util import find_spec
+    failed = re.fullmatch(r"ModuleNotFoundError: No module named '(\w+)'", error)
+    if not failed:
+        return ""
     imported = {each.split(".")[-1] for each in definitions(r"(?m)^(?:import|from(?= [\w.]+ import)) (\w+)")}
     own = {name.split(".")[0] for _, names in walk(PROJECT) for name in names}
-    return {name for name in imported - own if name not in sys.modules and not find_spec(name)}
+    others = sorted(name for name in imported - own - {failed[1]} if name not in sys.modules and not find_spec(name))
+    return "; these imports are not installed either: " + ", ".join(others[:12]) if others and failed[1] not in own else ""
 
 
 def definitions(pattern: str) -> "list[str]":
@@ -308,10 +310,10 @@ def event_step(key: str, code: str, event_fields: "dict[str, Any]") -> str:
         return f"read {key} in the route $connect, and store what later routes need under the connectionId" if is_late else ""
     step = f"this call's event has only {', '.join(list(event_fields)[:12])}" if event_fields else "this call's event is empty"
     for name, part in event_fields.items():
-        if name in ("body", "query", "path") and isinstance(part, dict) and key in part:
-            return f"the route's mapping puts it into {name}; read event['{name}']['{key}']"
-        if isinstance(part, dict) and key in part:
-            return f"this call's event has it in {name}; read event['{name}']['{key}']"
+        place = "the route's mapping puts it into" if name in ("body", "query", "path") else "this call's event has it in"
+        inner = "" if key in (name + "Parameters", name + "StringParameters") else f"['{key}']"
+        if isinstance(part, dict) and (key in part or not inner):
+            return f"{place} {name}; read event['{name}']{inner}"
     if not re.search("body|headers|Parameters|^(path|resource|httpMethod|requestContext|isBase64Encoded)$", key):
         return f"{step}; change what its caller sends, or add {key} to its route's mapping template"
     kind = "the authorizer the type REQUEST" if event_fields.get("type") == "TOKEN" else "its route a proxy integration"

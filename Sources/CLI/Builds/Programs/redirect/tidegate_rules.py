@@ -22,6 +22,8 @@ def advice(text: str, code: str = "", among: "list[tuple[str, str, str]] | None"
     step = project.module_advice(module[1], code) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
     step = project.event_step(field[1], code, event_fields) if field else step
+    read = re.search(r"""\bevent\.get\(["'](\w+)["']\)(?:[.\[]|$)""", code) if "'NoneType' object" in text else None
+    step = project.event_step(read[1], f"event['{read[1]}']", event_fields) if read else step
     subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
     for pattern, template, kind in [] if step else among or rules():
         match = re.search(pattern, subject)
