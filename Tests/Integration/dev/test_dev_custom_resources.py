@@ -51,8 +51,11 @@ class CustomResources(Case):
             self.assertRegex(dev.process.output, "skipped Custom::Seed.*Waived")
         with self.start("--setup", "true"):
             self.assertEqual(self.probe(IDS), ["call"])
+            self.probe("aws('s3').put_object(Bucket=env['Bucket'], Key='a/b.txt', Body='own')")
+        write(self.folder, {"data/new.txt": "12345"})
         with self.start():
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
+            self.assertEqual(self.probe("[each['Size'] for each in aws('s3').list_objects_v2(Bucket=env['Bucket'])['Contents']]"), [3, 5])
 
     def test_the_assets_of_an_existing_cdk_out_are_uploaded_without_their_function(self) -> None:
         files = project(Bucket=resource("S3::Bucket"))

@@ -64,8 +64,13 @@ public enum BuildFiles {
   }
 
   /// Changes when the file, or a file in the folder, is written, added or removed.
+  /// For `FOLDER/*`, it changes only with the names in that folder.
   /// - Parameter skipped: the names of files and folders that do not count.
   public static func fingerprint(_ path: String, skipping skipped: Set<String> = []) -> String {
+    if path.hasSuffix("/*") {
+      let entries: [String] = names(in: parent(path)).filter { !skipped.contains($0) && !WorkingTree.isNoise($0) }
+      return String(StableHash.hash(entries.sorted().joined(separator: "/")), radix: 36)
+    }
     var status: stat = stat()
     guard stat(path, &status) == 0 else { return "absent" }
     return String((try? list(path, skipping: skipped))?.fingerprint ?? CodeFolder.fingerprint(status, seed: 0), radix: 36)
@@ -101,7 +106,10 @@ public enum BuildFiles {
   }
 
   /// Copies a source folder as `list` sees it. Links are pointed at their original targets.
-  static func copySource(_ folder: String, to target: String, skipping skipped: Set<String> = []) throws(FunctionError) {
+  /// - Parameter project: a link that leads out of the source and into this folder is replaced with a copy of its target.
+  static func copySource(
+    _ folder: String, to target: String, skipping skipped: Set<String> = [], resolvingLinksInto project: String? = nil
+  ) throws(FunctionError) {
     try makeFolder(target)
     try attempt("copy \(shown(folder))") {
       for entry in try list(folder, skipping: skipped).entries {
@@ -111,7 +119,13 @@ public enum BuildFiles {
         case .file: try copy(from, to: to)
         case .link(let text):
           let original: String = absolute(text, in: parent(from))
-          try link(to, to: original.hasPrefix(folder + "/") ? text : original)
+          if original.hasPrefix(folder + "/") {
+            try link(to, to: text)
+          } else if let project, original.hasPrefix(project + "/"), exists(original) {
+            try isFolder(original) ? copySource(original, to: to, skipping: skipped) : copy(original, to: to)
+          } else {
+            try link(to, to: original)
+          }
         }
       }
     }
@@ -122,11 +136,12 @@ public enum BuildFiles {
     try attempt("copy \(shown(path))") { try FileManager.default.copyItem(atPath: path, toPath: target) }
   }
 
-  /// The time of the last edit to a file in the folder.
-  static func lastEdit(in folder: String) -> Double {
-    ((try? list(folder))?.entries ?? []).reduce(0) { latest, entry in
+  /// The time at which a file in the folder was last written, added or removed.
+  /// - Parameter countsRemovals: whether the times of folders count. Python's bytecode changes them too.
+  static func lastEdit(in folder: String, countsRemovals: Bool = true) -> Double {
+    ([""] + ((try? list(folder, skipping: BuildContext.generatedNames))?.entries ?? []).map(\.path)).reduce(0) { latest, path in
       var status: stat = stat()
-      guard case .file = entry.kind, stat("\(folder)/\(entry.path)", &status) == 0 else { return latest }
+      guard stat("\(folder)/\(path)", &status) == 0, countsRemovals || status.st_mode & S_IFMT != S_IFDIR else { return latest }
       return max(latest, Double(status.st_ctim.tv_sec) + Double(status.st_ctim.tv_nsec) / 1e9)
     }
   }

@@ -147,11 +147,16 @@ struct Bundler {
       let parsed: JSONValue = try JSONValue.parse(
         Array((BuildFiles.text(report) ?? "").utf8), limits: JSONLimits(bytesMax: 64 << 20, valuesMax: 16 << 20))
       let base: String = URL(fileURLWithPath: source.path).resolvingSymlinksInPath().path
-      return (parsed["inputs"]?.objectValue ?? []).filter { !$0.name.contains("node_modules/") }.map {
-        BuildFiles.absolute($0.name, in: base)
-      }
+      let sources: [String] = (parsed["inputs"]?.objectValue ?? []).map(\.name).filter { !$0.contains("node_modules/") }
+      return sources.map { BuildFiles.absolute($0, in: base) }.flatMap { [$0] + Bundler.preferredFiles(to: $0) }
     }
     return BuildProduct(folder: folder, handler: name + handler.export)
+  }
+
+  /// The files that an import of this one would get instead, if they were created.
+  private static func preferredFiles(to file: String) -> [String] {
+    let besideFolder: [String] = stem(file) == "index" ? [".ts", ".js"].map { BuildFiles.parent(file) + $0 } : []
+    return besideFolder + (file.hasSuffix(".js") ? [file.dropLast("js".count) + "ts"] : [])
   }
 
   /// Before 0.19, esbuild lacks `--packages` or applies it to the `paths` of tsconfig.json too, so it gets the packages' names.

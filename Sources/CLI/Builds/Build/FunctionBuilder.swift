@@ -189,9 +189,13 @@ struct FunctionBuilder {
   private func product(of source: BuildRecipe.Source, runsUnbuilt: Bool, _ build: () throws -> BuildProduct) throws -> BuildProduct {
     let samOutput: String? = context.isProduction || isPartialBuild(source) ? nil : source.samOutput.map { BuildFiles.absolute($0) }
     context.inputs.insert(source.path)
-    if let samOutput, BuildFiles.lastEdit(in: samOutput) >= BuildFiles.lastEdit(in: source.path) {
+    // A build also depends on the template, and often on shared code beside it.
+    let home: String = BuildFiles.parent(BuildFiles.absolute(recipe.file))
+    let lastEdit: (String) -> Double = { folder in context.once(["last edit", folder]) { BuildFiles.lastEdit(in: folder) } }
+    if let samOutput, [source.path, home].allSatisfy({ lastEdit($0) <= BuildFiles.lastEdit(in: samOutput, countsRemovals: false) }) {
+      context.inputs.insert(home)
       context.note(
-        "\(Shown.text(source.id)) runs from \(BuildFiles.shown(samOutput)), the output of `sam build`, until its source is edited")
+        "\(Shown.text(source.id)) runs from \(BuildFiles.shown(samOutput)), the output of `sam build`, until the project is edited")
       return BuildProduct(folder: samOutput)
     }
     // The source of a program may be elsewhere, and its builder also runs its makefile.
@@ -247,7 +251,9 @@ struct FunctionBuilder {
     }
     if layer.method != nil, !BuildFiles.isFolder(folders[1]) {
       product.folder = try context.result(of: ["layer", layer.path, home], inputs: [layer.path]) {
-        try BuildFiles.copySource(layer.path, to: $0 + "/" + home, skipping: product.packages.isEmpty ? [] : ["node_modules"])
+        try BuildFiles.copySource(
+          layer.path, to: $0 + "/" + home, skipping: product.packages.isEmpty ? [] : ["node_modules"],
+          resolvingLinksInto: context.isProduction ? BuildFiles.repository(of: context.root) ?? context.root : nil)
         return []
       }
     }

@@ -23,9 +23,11 @@ struct HandlerCheck {
     let layers: [String] = recipe.layers.map { built.layers[$0.id] ?? $0.path }
     // A zip file or a layer at AWS may have any module.
     guard recipe.remoteLayers.count == built.replacedLayers.count, ([code] + layers).allSatisfy(BuildFiles.isFolder) else { return }
-    let handler: String = String((built.handler ?? recipe.handler).trimmingPrefix("/var/task/"))
-    guard let environment, !handler.hasPrefix("/"), HandlerCheck.redirections.allSatisfy({ environment[$0] == nil }) else { return }
     let isNode: Bool = family == .node
+    let handler: String = String((built.handler ?? recipe.handler).trimmingPrefix(isNode ? "/var/task/" : ""))
+    guard let environment, !isNode || !handler.hasPrefix("/"), HandlerCheck.redirections.allSatisfy({ environment[$0] == nil }) else {
+      return
+    }
     let module: String = isNode ? NodeHandler(handler).module : handler.split { "./".contains($0) }.dropLast().joined(separator: "/")
     let homes: [String] =
       isNode

@@ -18,7 +18,11 @@ struct MakefileBuilder {
     }
     let working: String? = folder("WorkingDirectory")
     let identity: [String] = ["make", makefile, project, working ?? "", source.id, python?.abi ?? "", python?.executable ?? ""]
-    let output: String = try context.result(of: identity, inputs: [project, makefile], skipping: ["target"]) { output in
+    let text: String = BuildFiles.text(makefile) ?? ""
+    let known: [String] = [project, makefile] + MakefileBuilder.variables(in: text)
+    let output: String = try context.result(of: identity, inputs: known, skipping: ["target"]) { output in
+      let outside: [String] = outsideSources(of: project, text: text, startingIn: working ?? home) + [working].compactMap { $0 }
+      context.inputs.formUnion(outside)
       guard let scratch = TemporaryFolder(prefix: "tidegate-build") else { throw FunctionError("cannot create a temporary folder") }
       if working == nil { try BuildFiles.copySource(project, to: scratch.path) }
       var command: ExternalCommand = ExternalCommand(
@@ -27,15 +31,31 @@ struct MakefileBuilder {
         command.environment["PATH"] = try folders(of: python).joined(separator: ":") + ":" + (command.environment["PATH"] ?? "")
       }
       if let go = try nativeGo() { command.environment["PATH"] = go + ":" + (command.environment["PATH"] ?? "") }
-      let sources: [String] = [project, makefile].map {
+      let sources: [String] = ([project, makefile] + outside).map {
         BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames.union(["target"]))
       }
       try withExtendedLifetime(scratch) { _ = try context.rememberingFailure(identity + sources) { try context.run(command) } }
-      if working != nil { context.acceptOwnEdits() }
+      if !outside.isEmpty { context.acceptOwnEdits() }
       guard !BuildFiles.names(in: output).isEmpty else { throw FunctionError("its target has put no file into $(ARTIFACTS_DIR)") }
-      return []
+      return outside
     }
     return BuildProduct(folder: output)
+  }
+
+  /// The environment variables that a makefile may read, as inputs of its build.
+  private static func variables(in text: String) -> [String] {
+    let names: Set<Substring> = Set(text.matches(of: #/\$[$({]{1,2}([A-Z][A-Z0-9_]{0,99})/#).map(\.1))
+    return names.subtracting(["PATH", "PWD", "OLDPWD"]).map { BuildContext.variablePrefix + $0 }
+  }
+
+  /// What the project's links lead to, and the paths such as `../shared` in the makefile's text.
+  private func outsideSources(of project: String, text: String, startingIn start: String) -> [String] {
+    let named: [String] = text.matches(of: #/(?:\.\./){1,9}\w[\w./-]*/#).map { BuildFiles.absolute(String($0.0), in: start) }
+    let linked: [String] = ((try? BuildFiles.list(project, skipping: BuildContext.generatedNames))?.entries ?? []).compactMap { entry in
+      guard case .link(let target) = entry.kind else { return nil }
+      return BuildFiles.absolute(target, in: BuildFiles.parent("\(project)/\(entry.path)"))
+    }
+    return Set(named + linked).filter { !$0.hasPrefix(project + "/") && $0 != "/" && BuildFiles.exists($0) }.sorted()
   }
 
   /// The folders for PATH. The `python3` and `pip` beside an interpreter such as /usr/bin/python3.12 may be of another version.

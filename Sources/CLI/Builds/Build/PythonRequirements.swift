@@ -327,6 +327,9 @@ struct PythonRequirements {
         relate([other], context)
       } else if let other = value(of: "--find-links", "-f").map({ BuildFiles.absolute($0, in: BuildFiles.parent(path)) }) {
         lines.append("-f " + URL(fileURLWithPath: other).absoluteString)
+        context.inputs.insert(other)
+        let archives: [String] = BuildFiles.names(in: other).filter { [".whl", ".tar.gz", ".zip"].contains(where: $0.hasSuffix) }
+        relate(archives.sorted().map { "\(other)/\($0)" }, context)
       } else {
         addPackage(line, from: folder, context)
       }

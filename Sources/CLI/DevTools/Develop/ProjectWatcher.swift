@@ -38,13 +38,13 @@ final class ProjectWatcher: Sendable {
     }
   }
 
-  /// Watches files, folders with everything below them, and paths that do not exist yet. A name can have the form `*.EXTENSION`.
+  /// Watches files, folders with everything below them, and paths that do not exist yet. A name can be `*` or `*.EXTENSION`.
   func watch(_ paths: [String]) {
     for path in Set(paths) {
       let url: URL = URL(fileURLWithPath: path).standardizedFileURL
       for var entry in Set([url, url.resolvingSymlinksInPath()]) {
         while entry.path != "/" && !FunctionPackager.isFolder(entry.deletingLastPathComponent().path) { entry.deleteLastPathComponent() }
-        add(entry.deletingLastPathComponent().path, name: entry.lastPathComponent)
+        add(entry.deletingLastPathComponent().path, name: entry.lastPathComponent == "*" ? nil : entry.lastPathComponent)
       }
       guard FunctionPackager.isFolder(path), let tree = try? WorkingTree(path) else { continue }
       for folder in tree.folders { add(folder, name: nil) }

@@ -5,6 +5,7 @@ import functools
 import importlib.machinery
 import importlib.util
 import os
+import pathlib
 import subprocess
 import sys
 
@@ -12,12 +13,28 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
+SETTINGS_SUFFIXES: "tuple[str, ...]" = (".json", ".yaml", ".yml", ".toml", ".ini", ".env")
 opened: "set[str]" = set()
+# The folders that it has listed, or in which it has looked for a name.
+searched: "set[str]" = set()
 
 
 def notice(event: str, arguments: "tuple[Any, ...]") -> None:
     if event == "open" and isinstance(arguments[0], (str, os.PathLike)) and not arguments[2] & os.O_ACCMODE:
         opened.add(os.path.abspath(arguments[0]))
+    elif event in ("os.listdir", "os.scandir") and isinstance(arguments[0] or ".", (str, os.PathLike)):
+        if "importlib" not in str(sys._getframe().f_back):
+            searched.add(os.path.abspath(arguments[0] or "."))
+
+
+def noticing(check: "Any") -> "Any":
+    """Python has no audit event for a check such as `os.path.exists`."""
+    @functools.wraps(check)
+    def checked(*arguments: "Any", **options: object) -> "Any":
+        with contextlib.suppress(Exception):
+            searched.add(os.path.dirname(os.path.abspath(os.fsdecode(arguments[0]))))
+        return check(*arguments, **options)
+    return checked
 
 
 @atexit.register
@@ -25,16 +42,17 @@ def report(project: str = os.environ["TIDEGATE_PROJECT"] + "/", output: str = os
     # The source of a module is not opened if its bytecode is current.
     modules = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
     files = [file for file in [*opened, *(str(each.get("__file__")) for each in modules)] if file.startswith(project)]
+    files += [file for file in opened if file.endswith(SETTINGS_SUFFIXES)]
+    folders = [folder + "/*" for folder in searched if (folder + "/").startswith(project)]
     with open(output + "/files-read", "a") as stream:
-        for file in files + [os.path.abspath(sys.argv[0])]:
-            if os.path.isfile(file) and "/site-packages/" not in file and "/.git/" not in file:
+        for file in [*folders, *filter(os.path.isfile, [*files, os.path.abspath(sys.argv[0])])]:
+            if "/site-packages/" not in file and "/.git/" not in file:
                 print(file, file=stream)
 
 
 def package_chalice(package: "Any", project_dir: str, output_dir: str, **options: object) -> None:
     """As in ChaliceGenerator.swift, a copy without dependencies is packaged, and the functions run from the source."""
     import json
-    import pathlib
     import shutil
     import tempfile
     scratch = tempfile.mkdtemp(dir=os.environ["CDK_OUTDIR"])
@@ -78,6 +96,9 @@ def add_own_package() -> None:
 add_own_package()
 if hasattr(sys, "addaudithook"):  # Since Python 3.8.
     sys.addaudithook(notice)
+for owner, names in ((os.path, ("exists", "isfile", "isdir")), (pathlib.Path, ("exists", "is_file", "is_dir"))):
+    for name in names:
+        setattr(owner, name, noticing(getattr(owner, name)))
 hidden = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
 sys.path.remove(os.path.dirname(__file__))
 if hidden and hidden.loader:

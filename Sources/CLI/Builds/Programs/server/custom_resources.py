@@ -8,6 +8,7 @@ import pathlib
 import re
 import uuid
 import zipfile
+from collections.abc import Iterator
 from typing import Any
 
 from botocore.exceptions import ClientError, ParamValidationError
@@ -69,8 +70,8 @@ def call_service(call: Message) -> None:
             raise
 
 
-def upload(properties: Message, root: pathlib.Path) -> None:
-    """The keys of the sources have been replaced with their paths. The files must be below `root`."""
+def objects(properties: Message, root: pathlib.Path) -> Iterator[tuple[str, bytes]]:
+    """The keys and contents of an upload. The keys of its sources have been replaced with their paths, which must be below `root`."""
     prefix = str(properties.get("DestinationBucketKeyPrefix") or "").strip("/")
     markers = dict(enumerate(properties.get("SourceMarkers", [])))
     for index, source in enumerate(map(pathlib.Path, properties["SourceObjectKeys"])):
@@ -89,9 +90,28 @@ def upload(properties: Message, root: pathlib.Path) -> None:
             body = file.read_bytes()
             for marker, value in markers.get(index, {}).items():
                 body = body.replace(marker.encode(), value.encode())
-            client("s3").put_object(
-                Bucket=properties["DestinationBucketName"], Key=f"{prefix}/{name}".lstrip("/"), Body=body,
-                ContentType=mimetypes.guess_type(name)[0] or "binary/octet-stream")
+            yield f"{prefix}/{name}".lstrip("/"), body
+
+
+def recorded(record: str) -> Message:
+    """The metadata of the stack that records what a custom resource has written."""
+    if not settled_status(record):
+        return {}
+    return dict(client("cloudformation").get_template(StackName=record)["TemplateBody"]["Resources"]["Resource"].get("Metadata", {}))
+
+
+def upload(record: str, properties: Message, root: pathlib.Path) -> bool:
+    """Writes only new and edited files, because the application may have changed the others. Returns whether there were any."""
+    earlier = recorded(record).get("Files", {})
+    contents = dict(objects(properties, root))
+    files = {key: hashlib.sha256(body).hexdigest()[:12] for key, body in contents.items()}
+    changed = [key for key in files if earlier.get(key) != files[key]]
+    for key in changed:
+        client("s3").put_object(Bucket=properties["DestinationBucketName"], Key=key, Body=contents[key],
+                                ContentType=mimetypes.guess_type(key)[0] or "binary/octet-stream")
+    if files != earlier:
+        deploy(record, RECORD | {"Metadata": {"Files": files}}, True)
+    return bool(changed)
 
 
 def digest(value: object) -> str:
@@ -126,10 +146,7 @@ def write_item(action: str, store: str, item: Message, root: pathlib.Path) -> No
 def write_items(action: str, store: str, items: dict[str, str], root: pathlib.Path) -> bool:
     """Writes only Terraform's new and edited items, because the application may have changed the others. Returns whether there were any."""
     record = "tidegate-items-" + digest([action, store])
-    earlier: set[str] = set()
-    if settled_status(record):
-        template = client("cloudformation").get_template(StackName=record)["TemplateBody"]
-        earlier.update(template["Resources"]["Resource"]["Metadata"]["Items"])
+    earlier: set[str] = set(recorded(record).get("Items", []))
     written: set[str] = set()
     problems: list[str] = []
     keys = client("dynamodb").describe_table(TableName=store)["Table"]["KeySchema"] if action == "putItem" else []
@@ -156,6 +173,8 @@ def load(request: Message) -> dict[str, bool]:
     call = request.get("call") or {}
     if "items" in call:
         return {"ran": write_items(call["action"], call["store"], call["items"], pathlib.Path(request["root"]).resolve())}
+    if not call and not request.get("function"):
+        return {"ran": upload(request["record"], request["properties"], pathlib.Path(request["root"]).resolve())}
     if settled_status(request["record"]):
         return {"ran": False}
     if call:
@@ -165,9 +184,7 @@ def load(request: Message) -> dict[str, bool]:
             call_service(call)
     elif request["type"] == "Custom::Trigger":
         invoke(request["function"], "{}")
-    elif request.get("function"):
-        call_provider(request)
     else:
-        upload(request["properties"], pathlib.Path(request["root"]).resolve())
+        call_provider(request)
     deploy(request["record"], RECORD, False)
     return {"ran": True}
