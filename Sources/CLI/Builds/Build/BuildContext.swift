@@ -122,7 +122,10 @@ public final class BuildContext {
 
   private func remember(_ record: Record, in slot: String, skipping skipped: Set<String>) {
     refreshers.append {
-      let current: [String] = record.inputs.map { BuildFiles.fingerprint($0, skipping: skipped.union(BuildContext.generatedNames)) }
+      let names: Set<String> = skipped.union(BuildContext.generatedNames)
+      let current: [String] = zip(record.inputs, record.fingerprints).map { path, earlier in
+        path.hasPrefix(BuildContext.variablePrefix) ? earlier : BuildFiles.fingerprint(path, skipping: names)
+      }
       try? Record(folder: record.folder, inputs: record.inputs, fingerprints: current).save(in: slot)
     }
   }
