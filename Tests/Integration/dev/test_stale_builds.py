@@ -6,7 +6,8 @@ from support.serverless import command, function, returning, template, write
 from test_build import built, python, versions
 
 # Writes what the CDK would.
-SYNTHESIZER: str = """import json, os, pathlib, aws_cdk
+SYNTHESIZER: str = """import json, os, pathlib, tempfile, aws_cdk
+tempfile.mkdtemp(dir="flags")
 seen = [*sorted(os.listdir("parts")), str(pathlib.Path("flags/on").exists()), json.load(open("../word.json"))["word"]]
 code = {"ZipFile": f"exports.handler = async () => ({{statusCode: 200, body: '{' '.join(seen)}'}})"}
 resources = {"Api": {"Type": "AWS::ApiGatewayV2::Api", "Properties": {"ProtocolType": "HTTP", "Target": {"Fn::GetAtt": ["Hello", "Arn"]}}},
@@ -35,7 +36,7 @@ class StaleBuilds(BuildCase):
         wheel(self.wheels, "aws_cdk", "2.0")
         dev = self.serve({"infra/cdk.json": {"app": "python3 app.py"}, "infra/app.py": SYNTHESIZER, "infra/requirements.txt": "aws_cdk",
                           "infra/parts/a": "", "infra/flags/other": "", "word.json": {"word": "one"}}, "infra/cdk.json")
-        for files, body in (({"infra/parts/a": "edited"}, "a False one"), ({"infra/parts/b": ""}, "a b False one"),
+        for files, body in (({"infra/parts/a": "edited", "infra/notes": ""}, "a False one"), ({"infra/parts/b": ""}, "a b False one"),
                             ({"infra/flags/on": ""}, "a b True one"), ({"word.json": {"word": "two"}}, "a b True two")):
             write(self.folder, files)
             self.assert_body(dev, body, "/")

@@ -136,10 +136,11 @@ public enum BuildFiles {
     try attempt("copy \(shown(path))") { try FileManager.default.copyItem(atPath: path, toPath: target) }
   }
 
-  /// The time at which a file in the folder was last written, added or removed.
-  /// - Parameter countsRemovals: whether the times of folders count. Python's bytecode changes them too.
-  static func lastEdit(in folder: String, countsRemovals: Bool = true) -> Double {
-    ([""] + ((try? list(folder, skipping: BuildContext.generatedNames))?.entries ?? []).map(\.path)).reduce(0) { latest, path in
+  /// The time at which a file in the folder was last written or added.
+  /// - Parameter countsRemovals: whether the times of folders count. Temporary files change them too.
+  static func lastEdit(in folder: String, countsRemovals: Bool = false) -> Double {
+    let skipped: Set<String> = BuildContext.generatedNames.union([".tidegate"])
+    return ([""] + ((try? list(folder, skipping: skipped))?.entries ?? []).map(\.path)).reduce(0) { latest, path in
       var status: stat = stat()
       guard stat("\(folder)/\(path)", &status) == 0, countsRemovals || status.st_mode & S_IFMT != S_IFDIR else { return latest }
       return max(latest, Double(status.st_ctim.tv_sec) + Double(status.st_ctim.tv_nsec) / 1e9)

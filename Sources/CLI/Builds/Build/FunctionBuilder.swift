@@ -189,10 +189,8 @@ struct FunctionBuilder {
   private func product(of source: BuildRecipe.Source, runsUnbuilt: Bool, _ build: () throws -> BuildProduct) throws -> BuildProduct {
     let samOutput: String? = context.isProduction || isPartialBuild(source) ? nil : source.samOutput.map { BuildFiles.absolute($0) }
     context.inputs.insert(source.path)
-    // A build also depends on the template, and often on shared code beside it.
     let home: String = BuildFiles.parent(BuildFiles.absolute(recipe.file))
-    let lastEdit: (String) -> Double = { folder in context.once(["last edit", folder]) { BuildFiles.lastEdit(in: folder) } }
-    if let samOutput, [source.path, home].allSatisfy({ lastEdit($0) <= BuildFiles.lastEdit(in: samOutput, countsRemovals: false) }) {
+    if let samOutput, BuildFiles.lastEdit(in: samOutput) >= lastEdit(to: source, orBelow: home) {
       context.inputs.insert(home)
       context.note(
         "\(Shown.text(source.id)) runs from \(BuildFiles.shown(samOutput)), the output of `sam build`, until the project is edited")
@@ -212,6 +210,11 @@ struct FunctionBuilder {
       context.note("warning: \(message)\(step); it runs from \(BuildFiles.shown(samOutput ?? source.path)) without this build")
       return BuildProduct(folder: samOutput)
     }
+  }
+
+  /// A build also depends on the template, and often on shared code beside it.
+  private func lastEdit(to source: BuildRecipe.Source, orBelow home: String) -> Double {
+    max(BuildFiles.lastEdit(in: source.path, countsRemovals: true), context.once(["last edit", home]) { BuildFiles.lastEdit(in: home) })
   }
 
   private func hasHandler(in folder: String) -> Bool {

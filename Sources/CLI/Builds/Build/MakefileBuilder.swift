@@ -18,7 +18,7 @@ struct MakefileBuilder {
     }
     let working: String? = folder("WorkingDirectory")
     let identity: [String] = ["make", makefile, project, working ?? "", source.id, python?.abi ?? "", python?.executable ?? ""]
-    let text: String = BuildFiles.text(makefile) ?? ""
+    let text: String = (BuildFiles.text(makefile) ?? "").replacing(#/(?m)^[ \t]*#.*/#, with: "")
     let known: [String] = [project, makefile] + MakefileBuilder.variables(in: text)
     let output: String = try context.result(of: identity, inputs: known, skipping: ["target"]) { output in
       let outside: [String] = outsideSources(of: project, text: text, startingIn: working ?? home) + [working].compactMap { $0 }

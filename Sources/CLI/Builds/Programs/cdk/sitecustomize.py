@@ -23,8 +23,19 @@ def notice(event: str, arguments: "tuple[Any, ...]") -> None:
     if event == "open" and isinstance(arguments[0], (str, os.PathLike)) and not arguments[2] & os.O_ACCMODE:
         opened.add(os.path.abspath(arguments[0]))
     elif event in ("os.listdir", "os.scandir") and isinstance(arguments[0] or ".", (str, os.PathLike)):
-        if "importlib" not in str(sys._getframe().f_back):
-            searched.add(os.path.abspath(arguments[0] or "."))
+        search(os.path.abspath(arguments[0] or "."))
+
+
+def search(folder: str, project: str = os.environ["TIDEGATE_PROJECT"] + "/") -> None:
+    """Records a folder if the caller is the project's code. Packages and imports search the application's folder too."""
+    frame: "Any" = sys._getframe()
+    while frame and frame.f_code.co_filename.startswith((__file__, os.path.dirname(os.__file__), "<frozen")):
+        if "importlib" in frame.f_code.co_filename or "/site-packages/" in frame.f_code.co_filename:
+            return
+        frame = frame.f_back
+    caller = os.path.abspath(frame.f_code.co_filename) if frame else ""
+    if caller.startswith(project) and "/site-packages/" not in caller:
+        searched.add(folder)
 
 
 def noticing(check: "Any") -> "Any":
@@ -32,7 +43,7 @@ def noticing(check: "Any") -> "Any":
     @functools.wraps(check)
     def checked(*arguments: "Any", **options: object) -> "Any":
         with contextlib.suppress(Exception):
-            searched.add(os.path.dirname(os.path.abspath(os.fsdecode(arguments[0]))))
+            search(os.path.dirname(os.path.abspath(os.fsdecode(arguments[0]))))
         return check(*arguments, **options)
     return checked
 
