@@ -58,7 +58,7 @@ struct RequirementsRepair {
   private func installForProduction(_ given: PythonRequirements, attempt: (PythonRequirements) throws -> String) throws -> String {
     do { return try attempt(given) } catch {
       guard let name = InstallationFailure(error).unresolvedPackage(among: given.names),
-        let lines = try PythonConstraints(list: given).loosening(name)
+        let lines = try PythonConstraints(list: given).loosening(name), lines != given.lines
       else { throw error }
       let problem: String = "the index lacks the locked version of \(Shown.text(name)), or that version does not fit"
       try context.departFromLock("\(BuildFiles.shown(given.file)): \(problem); lock the project again")
