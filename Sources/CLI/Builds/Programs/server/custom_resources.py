@@ -104,10 +104,11 @@ def upload(record: str, properties: Message, root: pathlib.Path) -> bool:
     """Writes only new and edited files, because the application may have changed the others. Returns whether there were any."""
     earlier = recorded(record).get("Files")
     contents = dict(objects(properties, root))
-    files = {key: hashlib.sha256(body).hexdigest()[:12] for key, body in contents.items()}
+    # Whole keys could exceed the 51,200 bytes of a template.
+    files = {digest(key): hashlib.sha256(body).hexdigest()[:12] for key, body in contents.items()}
     # A record from before files were listed stands for the current ones.
     written = earlier if earlier is not None else files if settled_status(record) else {}
-    changed = [key for key in files if written.get(key) != files[key]]
+    changed = [key for key in contents if written.get(digest(key)) != files[digest(key)]]
     for key in changed:
         client("s3").put_object(Bucket=properties["DestinationBucketName"], Key=key, Body=contents[key],
                                 ContentType=mimetypes.guess_type(key)[0] or "binary/octet-stream")
