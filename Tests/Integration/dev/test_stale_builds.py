@@ -54,6 +54,11 @@ class StaleBuilds(BuildCase):
             done = command("build", "--output", "out", folder=folder, environment=self.environment)
             self.assertEqual([each.name for each in folder.glob("out/**/local-*")], [f"local-{version}.dist-info"], done.stderr)
         self.assertEqual([each.is_symlink() for each in folder.glob("out/*/python/shared")], [False])
+        for target in ("../vendor/notes", "../absent"):
+            (folder / "layer/secret").unlink(missing_ok=True)
+            (folder / "layer/secret").symlink_to(target)
+            done = command("build", "--output", "out", folder=folder, environment=self.environment)
+            self.assertEqual((done.returncode, "the link secret of" in done.stderr), (1, True), done.stderr)
 
     def test_the_output_of_sam_build_gives_way_to_shared_code_and_a_bundle_to_a_preferred_file(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=built(function(), "esbuild")), "shared/code.js": returning("source"),

@@ -77,13 +77,13 @@ public enum BuildFiles {
   }
 
   /// The entries of a folder, without logs, caches, virtual environments and this process's output.
-  static func list(_ folder: String, skipping skipped: Set<String> = []) throws(CodeError) -> CodeFolder {
+  static func list(_ folder: String, skipping skipped: Set<String> = [], packagesLinks: Bool = false) throws(CodeError) -> CodeFolder {
     var unlimited: CodeSize?
     let own: [stat] = ["/proc/self/fd/1", "/proc/self/fd/2", BuildCache().folder].compactMap { path in
       var status: stat = stat()
       return stat(path, &status) == 0 ? status : nil
     }
-    return try CodeFolder(folder, size: &unlimited) { name, status in
+    return try CodeFolder(folder, size: &unlimited, packagesLinks: packagesLinks) { name, status in
       skipped.contains(name) || WorkingTree.isNoise(name) || own.contains { $0.st_ino == status.st_ino && $0.st_dev == status.st_dev }
     }
   }
@@ -106,26 +106,20 @@ public enum BuildFiles {
   }
 
   /// Copies a source folder as `list` sees it. Links are pointed at their original targets.
-  /// - Parameter project: a link that leads out of the source and into this folder is replaced with a copy of its target.
+  /// - Parameter packagesLinks: for a copy that is deployed. Outside code that a link leads to is copied, and other such links are errors.
   static func copySource(
-    _ folder: String, to target: String, skipping skipped: Set<String> = [], resolvingLinksInto project: String? = nil
+    _ folder: String, to target: String, skipping skipped: Set<String> = [], packagesLinks: Bool = false
   ) throws(FunctionError) {
     try makeFolder(target)
     try attempt("copy \(shown(folder))") {
-      for entry in try list(folder, skipping: skipped).entries {
+      for entry in try list(folder, skipping: skipped, packagesLinks: packagesLinks).entries {
         let (from, to): (String, String) = ("\(folder)/\(entry.path)", "\(target)/\(entry.path)")
         switch entry.kind {
         case .folder: try makeFolder(to)
-        case .file: try copy(from, to: to)
+        case .file: try copy(packagesLinks ? URL(fileURLWithPath: from).resolvingSymlinksInPath().path : from, to: to)
         case .link(let text):
           let original: String = absolute(text, in: parent(from))
-          if original.hasPrefix(folder + "/") {
-            try link(to, to: text)
-          } else if let project, original.hasPrefix(project + "/"), exists(original) {
-            try isFolder(original) ? copySource(original, to: to, skipping: skipped) : copy(original, to: to)
-          } else {
-            try link(to, to: original)
-          }
+          try link(to, to: packagesLinks || original.hasPrefix(folder + "/") ? text : original)
         }
       }
     }

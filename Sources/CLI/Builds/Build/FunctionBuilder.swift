@@ -256,7 +256,7 @@ struct FunctionBuilder {
       product.folder = try context.result(of: ["layer", layer.path, home], inputs: [layer.path]) {
         try BuildFiles.copySource(
           layer.path, to: $0 + "/" + home, skipping: product.packages.isEmpty ? [] : ["node_modules"],
-          resolvingLinksInto: context.isProduction ? BuildFiles.repository(of: context.root) ?? context.root : nil)
+          packagesLinks: context.isProduction)
         return []
       }
     }

@@ -64,7 +64,7 @@ struct NodeBuilder {
       let installed = modules.first(where: { BuildFiles.exists("\($0)/\(inner)") })
     else { return nil }
     return try context.result(of: ["with packages", source.path, installed], inputs: [source.path]) { output in
-      try BuildFiles.copySource(source.path, to: output, skipping: BuildContext.generatedNames)
+      try BuildFiles.copySource(source.path, to: output, skipping: BuildContext.generatedNames, packagesLinks: context.isProduction)
       try BuildFiles.copy(installed, to: output + "/node_modules")
       return []
     }

@@ -26,9 +26,12 @@ public struct CodeFolder {
 
   /// - Parameters:
   ///   - size: the total so far, which the entries are added to. Nil applies no limit.
+  ///   - packagesLinks: follows, omits or refuses links as a node does when it packages the folder.
   ///   - skips: entries to leave out, with everything below them.
-  public init(_ root: String, size: inout CodeSize?, skips: @escaping (_ name: String, _ status: stat) -> Bool) throws(CodeError) {
-    try self.init(root, isLayer: false, links: nil, size: &size, skips: skips)
+  public init(
+    _ root: String, size: inout CodeSize?, packagesLinks: Bool = false, skips: @escaping (_ name: String, _ status: stat) -> Bool
+  ) throws(CodeError) {
+    try self.init(root, isLayer: false, links: packagesLinks ? CodeLinks(root: root, excluded: []) : nil, size: &size, skips: skips)
   }
 
   /// - Parameters:
