@@ -11,6 +11,7 @@ from support.serverless import FRAMEWORKS, WITH_CHALICE, Dev, command, get, retu
 SYNTHESIZER = """
 const fs = require('fs'), env = process.env, context = JSON.parse(env.CDK_CONTEXT_JSON), artifacts = {};
 fs.appendFileSync('runs.log', 'x');
+fs.readdirSync('src');
 for (const name of ['Pipeline/Prod', 'First', 'Second']) {
   const SEEN = [name, require('./word'), require('left').id, context.a, context.b, env.CDK_DEFAULT_ACCOUNT, process.env.FLAVOUR].join(' ');
   const templateFile = name.replace('/', '') + '.template.json';
@@ -95,6 +96,9 @@ class Protocol(BuildCase):
             write(self.folder, {"infra/src/index.js": returning("edited")})
             self.assert_body(dev, "edited")
             self.assertEqual(self.runs(), 1)
+            write(self.folder, {"infra/src/added.js": ""})
+            self.assert_body(dev, "edited")
+            self.assertEqual(self.runs(), 2)
             write(self.folder, {"infra/word.js": "throw new Error('broken');"})
             self.assert_body(dev, "edited")
             write(self.folder, {"infra/src/index.js": SEEN, "infra/word.js": "module.exports = 'two';"})

@@ -142,6 +142,9 @@ final class ServerlessService {
     if settings[key].text == "" {
       expansion.warn(at: source.origin, "the authorizer's `\(key)` is empty; set it, or the variable that it comes from")
     }
+    if name.isEmpty, settings[key].isNull {
+      return expansion.invalid(at: source.origin, "the `authorizer` is empty; set it, or remove it to leave the route open")
+    }
     return settings[key].or(arn(ofFunction: name, at: source))
   }
 

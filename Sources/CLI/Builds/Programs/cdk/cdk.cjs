@@ -216,6 +216,16 @@ fs.readFileSync = function (file, ...rest) {
   if (typeof file === 'string') read.add(path.resolve(file));
   return readFileSync.call(this, file, ...rest);
 };
+// The CDK and other packages search the project too, so only calls from the project's own code count.
+for (const [name, folderOf] of [['readdirSync', path.resolve], ['existsSync', (file) => path.resolve(file, '..')]]) {
+  const usual = fs[name];
+  fs[name] = function (file, ...rest) {
+    const caller = typeof file === 'string' ? String(new Error().stack).split('\n')[2] ?? '' : '';
+    const isOwnCall = caller.includes(project + '/') && !caller.includes('/node_modules/') && !caller.includes(__filename);
+    if (isOwnCall) read.add(folderOf(file) + '/*');
+    return usual.call(this, file, ...rest);
+  };
+}
 
 process.on('exit', () => {
   // A compiler that runs before the application reads the handlers too.
