@@ -156,6 +156,10 @@ public struct FrameworkProject: Codable, Sendable {
   /// - Parameter aws: the variables that lead the project's code to the local AWS server.
   public func generate(in context: BuildContext, aws: [String: String]) throws -> GeneratedProject {
     let output: String = try context.result(of: identity, inputs: knownInputs) { output in
+      // The inputs of the last result are still watched, but are not those of this one.
+      let earlier: Set<String> = context.inputs
+      context.inputs = []
+      defer { context.inputs.formUnion(earlier) }
       var result: GeneratedProject = try runWithFallbacks(FrameworkTools(project: self, context: context, aws: aws), output: output)
       if declaresNoData { TerraformGenerator(project: self, output: output).addResources(to: &result, in: context) }
       result.notices += context.notices

@@ -114,6 +114,7 @@ public struct ServerlessProgram {
   /// - Returns: the inputs of the result.
   private func fill(_ output: String) throws -> [String] {
     guard !ExternalCommand.locate("node").isEmpty else { throw FunctionError("`node` is not on PATH; install Node.js") }
+    guard BuildFiles.exists(file) else { throw FunctionError("it does not exist; restore it, or start again to do without it") }
     // The result may have secrets from the environment.
     chmod(output, 0o700)
     if let request { try BuildFiles.write(request, to: output + "/variable.json") }

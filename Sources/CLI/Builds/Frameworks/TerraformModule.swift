@@ -72,7 +72,8 @@ public struct TerraformModule {
   var inputs: [String] {
     folders.flatMap { folder -> [String] in
       let names: [String] = BuildFiles.names(in: folder).filter { TerraformModule.isSource($0) || $0.contains(".tfvars") }
-      return (names.filter { !$0.hasPrefix(".") } + ["*.tf", "*.tofu", "*.tf.json", "*.tofu.json", "*.tfvars"]).map { "\(folder)/\($0)" }
+      let patterns: [String] = ["*.tf", "*.tofu", "*.tfvars"].flatMap { [$0, $0 + ".json"] }
+      return (names.filter { !$0.hasPrefix(".") } + patterns).map { "\(folder)/\($0)" }
     }
   }
 

@@ -67,16 +67,18 @@ public final class LocalResources {
   /// - Returns: the previous record.
   public func exchangeConnectedBuckets(_ names: [String]) -> [String] { exchange(names, in: "connected-buckets") }
 
-  /// Deletes the rules that `dev` has created earlier and that are not among these. Other resources stay, because they hold data.
-  /// - Returns: a warning for each rule that could not be deleted.
-  public func removeRules(besides current: [Outcome]) -> [String] {
+  /// Deletes the rules and subscriptions that `dev` has created earlier and that are not among these. Other resources may hold data.
+  /// - Returns: a warning for each that could not be deleted.
+  public func removeRulesAndSubscriptions(besides current: [Outcome]) -> [String] {
     var warnings: [String] = []
-    let keys: [String] = current.filter { $0.resource.type == "Events::Rule" }.compactMap { $0.resource.request["stack"]?.stringValue }
+    let keys: [String] = current.filter { ["Events::Rule", "SNS::Subscription"].contains($0.resource.type) }.compactMap {
+      $0.resource.request["stack"]?.stringValue
+    }
     for key in exchange(keys.sorted(), in: "created-rules") where !keys.contains(key) {
       outcomes[key] = nil
       let request: JSONValue = ["stack": .string(key), "current": .array(keys.map { .string($0) })]
-      do { _ = try aws.server.call("remove_rule", request) } catch {
-        warnings.append("cannot delete a removed rule, so it may still fire: \(error); delete it with `aws events delete-rule`")
+      do { _ = try aws.server.call("remove", request) } catch {
+        warnings.append("cannot delete a removed rule or subscription, so it may still deliver: \(error); delete it with the AWS CLI")
       }
     }
     return warnings

@@ -83,7 +83,9 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     var seen: Set<String> = [BuildFiles.absolute(found[0])]
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]
-    projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
+    // The local data of services that are served together must not depend on which of them sorts first.
+    let hasSeveralServices: Bool = optionalPrograms.count > 1 && TemplateFile.isProgram(main)
+    projectFolder = hasSeveralServices ? BuildFiles.absolute(given.file ?? ".") : BuildFiles.parent(BuildFiles.absolute(main))
     let unresolved: DevOptions = self
     do { try resolveFramework(isSearched: isSearched) } catch {
       // The CDK would ignore a value such as `chalice:stage`.

@@ -109,8 +109,8 @@ final class ProjectWatcher: Sendable {
         offset += 16 + Int(length)
         // An overflow of the queue has no name and no known watch, so it counts as a change.
         let names: Set<String>? = state.filters[watch] ?? nil
-        let pattern: String = "*." + (name.split(separator: ".").last ?? "")
-        matters = matters || name.isEmpty || (names.map { $0.contains(name) || $0.contains(pattern) } ?? !WorkingTree.isNoise(name))
+        let patterns: [String] = [1, 2].map { "*." + name.split(separator: ".").suffix($0).joined(separator: ".") }
+        matters = matters || name.isEmpty || (names.map { !$0.isDisjoint(with: patterns + [name]) } ?? !WorkingTree.isNoise(name))
       }
     }
     if matters { state.changes += 1 }

@@ -96,7 +96,7 @@ final class ProjectStacks {
     for index in stacks.indices { try setEnvironments(of: &stacks[index], offers: offers, overrides: &overrides) }
     undeclared?.createThoseInVariables(of: stacks)
     outcomes += undeclared?.outcomes ?? []
-    if !options.project.isInvocation { warnings += resources?.removeRules(besides: outcomes) ?? [] }
+    if !options.project.isInvocation { warnings += resources?.removeRulesAndSubscriptions(besides: outcomes) ?? [] }
     warnings += links.warnings + (undeclared?.warnings ?? []) + unresolvedComposeParameters
     var seen: Set<String> = []
     warnings = (stacks.flatMap(\.sam.warnings) + warnings + outcomes.compactMap(\.warning) + overrides.warnings).filter {

@@ -15,13 +15,15 @@ if TYPE_CHECKING:
 
 SETTINGS_SUFFIXES: "tuple[str, ...]" = (".json", ".yaml", ".yml", ".toml", ".ini", ".env")
 opened: "set[str]" = set()
+# As inputs, these would cause one synthesis after another.
+written: "set[str]" = set()
 # The folders that it has listed, or in which it has looked for a name.
 searched: "set[str]" = set()
 
 
 def notice(event: str, arguments: "tuple[Any, ...]") -> None:
-    if event == "open" and isinstance(arguments[0], (str, os.PathLike)) and not arguments[2] & os.O_ACCMODE:
-        opened.add(os.path.abspath(arguments[0]))
+    if event == "open" and isinstance(arguments[0], (str, os.PathLike)):
+        (written if arguments[2] & os.O_ACCMODE else opened).add(os.path.abspath(arguments[0]))
     elif event in ("os.listdir", "os.scandir") and isinstance(arguments[0] or ".", (str, os.PathLike)):
         search(os.path.abspath(arguments[0] or "."))
 
@@ -57,7 +59,7 @@ def report(project: str = os.environ["TIDEGATE_PROJECT"] + "/", output: str = os
     folders = [folder + "/*" for folder in searched if (folder + "/").startswith(project)]
     with open(output + "/files-read", "a") as stream:
         for file in [*folders, *filter(os.path.isfile, [*files, os.path.abspath(sys.argv[0])])]:
-            if "/site-packages/" not in file and "/.git/" not in file:
+            if "/site-packages/" not in file and "/.git/" not in file and file not in written:
                 print(file, file=stream)
 
 

@@ -40,7 +40,9 @@ def settled_status(stack: str) -> str | None:
 
 def deploy(stack: str, resource: dict[str, Any], is_lost: bool) -> None:
     formation = client("cloudformation")
-    template = {"Resources": {"Resource": {**resource, "UpdateReplacePolicy": "Retain", "DeletionPolicy": "Retain"}}}
+    # An old subscription would go on delivering. Another server may give two stacks the same one, so it stays there.
+    policy = "Delete" if resource["Type"] == "AWS::SNS::Subscription" and not SETTINGS["upstream"] else "Retain"
+    template = {"Resources": {"Resource": {**resource, "UpdateReplacePolicy": policy, "DeletionPolicy": policy}}}
     status = settled_status(stack)
     if status and (is_lost or status in ("ROLLBACK_COMPLETE", "CREATE_FAILED")):
         formation.delete_stack(StackName=stack)
@@ -221,13 +223,15 @@ def rule_of(stack: str) -> tuple[str, str] | None:
     formation = client("cloudformation")
     with contextlib.suppress(ClientError, LookupError, ValueError):
         [resource] = formation.describe_stack_resources(StackName=stack)["StackResources"]
+        if resource["ResourceType"] != "AWS::Events::Rule":
+            return None
         properties = formation.get_template(StackName=stack)["TemplateBody"]["Resources"]["Resource"]["Properties"]
         return str(properties.get("EventBusName", "default")).split("event-bus/")[-1], resource["PhysicalResourceId"].split("|")[-1]
     return None
 
 
-def remove_rule(request: dict[str, Any]) -> dict[str, str]:
-    """A named rule whose logical id has changed now belongs to one of the `current` stacks, and stays."""
+def remove(request: dict[str, Any]) -> dict[str, str]:
+    """Deletes a rule or a subscription. A named rule whose logical id has changed belongs to one of the `current` stacks, and stays."""
     events = client("events")
     if (rule := rule_of(request["stack"])) and rule not in map(rule_of, request["current"]):
         bus, name = rule

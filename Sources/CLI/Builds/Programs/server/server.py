@@ -91,7 +91,7 @@ def control(name: str, request: Message) -> tuple[int, object]:
         import resources
         import users
         operations: dict[str, Callable[[Message], object]] = {
-            "apply": resources.apply, "remove_rule": resources.remove_rule, "lookup": resources.lookup, "token": users.token,
+            "apply": resources.apply, "remove": resources.remove, "lookup": resources.lookup, "token": users.token,
             "load": custom_resources.load, "respond": custom_resources.respond,
             "read": contents.read, "send": contents.send, "purge": contents.purge}
         return 200, operations[name](request)

@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 import sys
+import time
 import traceback
 from pathlib import Path
 
@@ -200,12 +201,17 @@ def generate(project: Project) -> dict[str, object]:
             "wording": wording(template, text), "appliedCode": [name for name in template.by_id if "code." + name in project.used_settings]}
 
 
-def main(output: Path) -> None:
+def main(output: Path, attempts: int = 3) -> None:
     request = json.loads((output / "request.json").read_bytes())
     project = Project(**request | {name: Path(request[name]) for name in ("folder", "repository", "cache")}, output=output)
     project.cache.mkdir(mode=0o700, parents=True, exist_ok=True)
     try:
-        (output / "project.json").write_text(json.dumps(generate(project)))
+        started_ns = time.time_ns()
+        result = generate(project)
+        # Tidegate notices such a save only in a file that an earlier apply has read. A guest's template cannot be joined twice.
+        if attempts > 1 and not project.guest and project.has_edits_since(started_ns):
+            return main(output, attempts - 1)
+        (output / "project.json").write_text(json.dumps(result))
     except Exception as error:
         message = str(error)
         if isinstance(error, OSError):

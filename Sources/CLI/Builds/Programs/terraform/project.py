@@ -1,11 +1,13 @@
 """Reads a project's modules, and runs Terraform in a private folder."""
 import hashlib
+import itertools
 import json
 import os
 import re
 import secrets
 import shlex
 import subprocess
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -15,6 +17,7 @@ from hcl import NAME, Block, Parser, ProjectError, quote
 
 FILE_BYTES_MAX: int = 4 << 20
 SEARCHED_FILES_MAX: int = 50_000
+WATCHED_FOLDERS_MAX: int = 500
 SKIPPED_FOLDERS: set[str] = {"node_modules", "site-packages", "__pycache__", "venv", "test", "tests"}
 LABEL_COUNTS: dict[str, int] = {
     "resource": 2, "data": 2, "ephemeral": 2, "module": 1, "variable": 1, "output": 1, "provider": 1, "locals": 0, "terraform": 0,
@@ -62,14 +65,27 @@ class Project:
             file.write_text(secrets.token_hex(16))
         return file.read_text()
 
+    def walk(self, top: Path) -> Iterator[tuple[str, list[str]]]:
+        """The project's own folders, each with the names of its files."""
+        for folder, folders, names in os.walk(top):
+            folders[:] = sorted(name for name in folders if name[0] != "." and name not in SKIPPED_FOLDERS)
+            if Path(folder) == self.cache.parents[1]:
+                folders.clear()
+            yield folder, names
+
+    def watch_names(self, top: Path) -> None:
+        """After a search in vain: a new or deleted file below this folder causes another apply."""
+        self.inputs.update(folder + "/*" for folder, _ in itertools.islice(self.walk(top), WATCHED_FOLDERS_MAX))
+
+    def has_edits_since(self, time_ns: int) -> bool:
+        return any(os.path.isfile(file) and os.stat(file).st_ctime_ns >= time_ns for file in self.inputs
+                   if not Path(file).is_relative_to(self.cache.parents[1]))
+
     @cached_property
     def files(self) -> list[Path]:
         """The repository's own files."""
         found: list[Path] = []
-        for folder, folders, names in os.walk(self.repository):
-            folders[:] = sorted(name for name in folders if name[0] != "." and name not in SKIPPED_FOLDERS)
-            if Path(folder) == self.cache.parents[1]:
-                folders.clear()
+        for folder, names in self.walk(self.repository):
             found += [Path(folder, name) for name in sorted(names)]
             if len(found) > SEARCHED_FILES_MAX:
                 break

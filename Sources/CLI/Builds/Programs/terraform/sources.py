@@ -101,6 +101,7 @@ class Sources:
         has_webpack = is_node and any(file.stem == "webpack.config" and file.parent in path.parents for file in self.project.files)
         if path.exists() or (has_webpack and not self.folders_with(names)):
             return {"Code": str(path)}
+        self.project.watch_names(self.project.repository)
         step = self.build_step(path, is_node)
         problem = f"{shown(path)} does not exist, and its source is not certain; {step}"
         if not self.folders_with(names):
@@ -272,8 +273,18 @@ class Sources:
         is_output = any(folder / output in package.parents for folder in folders for output in ("target", "build", "bin"))
         return folders.pop() if len(folders) == 1 and not is_output and not package.exists() else None
 
+    def complete_folders(self, folders: set[Path], packed: list[str], function: Resource) -> set[Path]:
+        """Those that have all files of a zip file. A warning names the only other candidate, because edits to it have no effect."""
+        absent = {folder: next((name for name in packed if not (folder / name).exists()), "") for folder in folders}
+        for folder, name in absent.items():
+            if name and len(folders) == 1:
+                self.project.notices.append(
+                    f"warning: {function.address} runs from {zip_name(function)}, because {shown(folder)} lacks its {name}; "
+                    "to apply edits, pack it again, or name that folder with --code")
+        return {folder for folder in folders if not absent[folder]}
+
     def search(self, function: Resource, package: Path) -> Path | None:
-        """The folder with the handler's module. It replaces an existing zip file only if it has all the files of that."""
+        """The folder with the handler's module. It replaces a zip file with that module only if it has all its files."""
         if function.arguments.get("runtime", "").startswith(("java", "dotnet")):
             return self.compiled_project(function, package)
         names = self.handler_files(function)
@@ -284,7 +295,8 @@ class Sources:
         if folders and zipfile.is_zipfile(package):
             with zipfile.ZipFile(package) as archive:
                 packed = [name for name in archive.namelist() if not re.search(r"__MACOSX|__pycache__|\.DS_Store", name)]
-            folders = {folder for folder in folders if all((folder / name).exists() for name in packed)}
+            # A zip file without the handler cannot be current.
+            folders = self.complete_folders(folders, packed, function) if set(names) & set(packed) else folders
         rivals = self.rivals(function)
         # The project's name, which all functions have in theirs, may also be the name of one folder.
         shared = set.intersection(*(words(each["name"]) for each in rivals.values())) if len(rivals) > 1 else set()

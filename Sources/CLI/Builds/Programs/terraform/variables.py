@@ -124,6 +124,8 @@ def supply(project: Project, root: Block) -> list[str]:
             if name in spare and spare[name].literal == "" and names_resource(project, root, name):
                 del spare[name]
             text, source = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, root, variable)
+            if not spare_file:
+                project.inputs.update(str(folder / "*") for folder in [project.folder, *project.folder.glob("[!.]*/")] if folder.is_dir())
             variable.attributes["default"] = Expression(text, "", variable.place)
             variable.blocks = []
             project.notices.append(f"warning: the variable {name} has no value, so it is {source}; set it with --parameter {name}=VALUE")
