@@ -93,6 +93,14 @@ class Python(ProductionCase):
         self.assertRegex(self.build("src/template.yaml", "--allow-unlocked"), "warning: .*uv.lock")
         self.assertEqual(self.shipped("__init__.py"), ["2.0"])
 
+    def test_an_override_in_the_lock_does_not_make_it_outdated(self) -> None:
+        self.use_offline_uv()
+        self.project({**self.workspace, "src/pyproject.toml": pyproject("api", "top==2.0"),
+                      "pyproject.toml": self.workspace["pyproject.toml"] + '\n[tool.uv]\noverride-dependencies = ["top==1.0"]',
+                      "uv.lock": '[manifest]\noverrides = [{name = "top", specifier = "==1.0"}]\n' + self.workspace["uv.lock"]})
+        self.build("src/template.yaml")
+        self.assertEqual(self.shipped("__init__.py"), ["1.0"])
+
 
 class Node(ProductionCase):
     def setUp(self) -> None:

@@ -1,13 +1,19 @@
-"""A cached build is replaced after a change to anything that it depends on."""
+"""A cached build or a local resource is replaced after a change to anything that it depends on."""
 import json
 
+from support.harness import free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import command, function, returning, template, write
-from test_build import built, python, versions
+from support.serverless import Dev, command, function, returning, template, write
+from test_added_programs import program, service
+from test_build import GO, RUST, built, python, requiring, versions
+from test_dev_resources import Case, project, resource, sub
+from test_terraform_projects import JSON_MODULE, TerraformCase
 
 # Writes what the CDK would.
 SYNTHESIZER: str = """import json, os, pathlib, tempfile, aws_cdk
 tempfile.mkdtemp(dir="flags")
+pathlib.Path("own.json").write_text("{}")
+json.load(open("own.json"))
 seen = [*sorted(os.listdir("parts")), str(pathlib.Path("flags/on").exists()), json.load(open("../word.json"))["word"]]
 code = {"ZipFile": f"exports.handler = async () => ({{statusCode: 200, body: '{' '.join(seen)}'}})"}
 resources = {"Api": {"Type": "AWS::ApiGatewayV2::Api", "Properties": {"ProtocolType": "HTTP", "Target": {"Fn::GetAtt": ["Hello", "Arn"]}}},
@@ -67,3 +73,78 @@ class StaleBuilds(BuildCase):
         for name in ("code.js", "code.ts"):
             write(self.folder, {"shared/" + name: returning(name)})
             self.assert_body(dev, name)
+
+    def test_a_workspace_follows_its_installed_packages_and_an_extended_tsconfig(self) -> None:
+        def installed(version: str) -> dict[str, object]:
+            return {"node_modules/left/package.json": {"version": version}, "node_modules/left/index.js": f"exports.id = '{version}'",
+                    "node_modules/.package-lock.json": {"left": version}}
+
+        def mapping(file: str) -> dict[str, object]:
+            return {"base.json": {"compilerOptions": {"baseUrl": ".", "paths": {"chosen": [file]}}}}
+
+        stack = template(Hello=built(function(CodeUri="api", Handler="typed.handler"), "esbuild"), Plain=function("/plain", CodeUri="api"))
+        folder = self.project({
+            "template.yaml": stack, "package.json": {"workspaces": ["api", "words"]}, **installed("1.0.0"), **mapping("words/index.js"),
+            "package-lock.json": {"packages": {"node_modules/left": {"version": "2.0.0"}, "words": {}}},
+            "api/package.json": {"name": "api", "dependencies": {"words": "*"}}, "api/index.js": requiring("words"),
+            "api/typed.ts": requiring("chosen"), "api/tsconfig.json": {"extends": "../base"}, "other.js": "exports.id = 'other'",
+            "words/package.json": {"name": "words", "dependencies": {"left": "2.0.0"}},
+            "words/index.js": "exports.id = require('left').id"})
+        (folder / "node_modules/words").symlink_to("../words")
+        done = command("build", folder=folder, environment=self.environment)
+        self.assertEqual((done.returncode, "node_modules has left 1.0.0" in done.stderr), (1, True), done.stderr)
+        with Dev(folder, environment=self.environment) as dev:
+            for files, bundled, plain in (({}, "1.0.0", "1.0.0"), (installed("2.0.0"), "2.0.0", "2.0.0"),
+                                          (mapping("other.js"), "other", "2.0.0")):
+                write(folder, files)
+                self.assert_body(dev, bundled)
+                self.assert_body(dev, plain, "/plain")
+
+    @full_only
+    def test_go_and_rust_follow_sources_outside_their_workspace(self) -> None:
+        go = GO.replace('import "syscall"', 'import ("syscall"; "words")').replace("NUMBER", '" + words.Word + "')
+        rust = RUST.replace('["-c", "', '["-c", &"').replace('"])', '".replace("NUMBER", include_str!("../../word"))])')
+        dev = self.serve({
+            "template.yaml": template(Hello=function(Runtime="go1.x", Handler="hello"), Crate=built(
+                function("/crate", Runtime="provided.al2023", CodeUri="crate"), "rust-cargolambda")),
+            "src/main.go": go, "src/go.mod": "module hello\ngo 1.19\nrequire words v0.0.0\n", "words/go.mod": "module words\n",
+            "src/go.work": "go 1.19\nuse .\nreplace words => ../words\n", "words/word.go": 'package words\nconst Word = "1"', "word": "1",
+            "crate/src/main.rs": rust, "crate/Cargo.toml": '[package]\nname = "hello"\nversion = "0.1.0"\nedition = "2021"'})
+        write(self.folder, {"words/word.go": 'package words\nconst Word = "2"', "word": "2"})
+        for path in ("/hello", "/crate"):
+            self.assert_body(dev, "2", path)
+
+    def test_services_keep_their_data_when_another_is_added_before_them(self) -> None:
+        self.environment["XDG_STATE_HOME"] = str(self.cache / "state")
+        folder = self.project(program("b", service("b") | {"resources": {"Resources": {"Jobs": resource("SQS::Queue")}}}))
+        for name in ("c", "a"):
+            write(folder, program(name, service(name)))
+            with Dev(folder, environment=self.environment, port=free_port(3)):
+                self.assertEqual(len(list(self.cache.glob("state/tidegate/projects/*"))), 1)
+
+
+class StaleTerraform(TerraformCase):
+    def test_a_correction_a_new_file_and_a_late_source_are_applied(self) -> None:
+        code = "exports.handler = async () => ({statusCode: 200, body: process.env.TEXT});"
+        module = {name: value for name, value in JSON_MODULE.items() if name != "locals"}
+        module["data"] = {"archive_file": {"code": {"output_path": "code.zip", "source_dir": "absent"}}}
+        dev = self.serve({"main.tf.json": module, "text.tf": 'locals { text = var.words[1] }', "late/notes": ""})
+        self.assertEqual(dev.get("/").status, 501)
+        for files, body in (({"late/index.js": code}, "b"), ({"a.auto.tfvars.json": {"words": ["c", "d"]}}, "d"),
+                            ({"text.tf": 'locals { text = file("texts/one") }'}, "d"), ({"texts/one": "read"}, "read")):
+            write(self.folder, files)
+            self.assert_body(dev, body)
+
+
+class StaleSubscriptions(Case):
+    def test_an_edited_or_removed_subscription_is_deleted(self) -> None:
+        def subscription(queue: str) -> object:
+            return resource("SNS::Subscription", TopicArn={"Ref": "Topic"}, Protocol="sqs", Endpoint=sub("${" + queue + ".Arn}"))
+
+        shared = {"Topic": resource("SNS::Topic"), "One": resource("SQS::Queue", QueueName="one"),
+                  "Two": resource("SQS::Queue", QueueName="two")}
+        self.serve(project(**shared, First=subscription("One")))
+        listed = "[each['Endpoint'][-3:] for each in aws('sns').list_subscriptions()['Subscriptions']]"
+        for more, queues in (({"First": subscription("Two")}, ["two"]), ({"Renamed": subscription("Two")}, ["two"]), ({}, [])):
+            write(self.folder, project(**shared, **more))
+            self.assertEqual(self.probe(listed), queues)

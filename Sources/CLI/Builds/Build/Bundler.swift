@@ -104,7 +104,9 @@ struct Bundler {
       (["tsconfig.json", "package.json"] + NodeLock.files.map(\.name)).map { "\(folder)/\($0)" }
     }
     let identity: [String] = arguments + preferred + modules + patterns + [String(mayBeModule)]
-    let folder: String = try context.result(of: identity, inputs: [entry] + settings + extras.inputs) { output in
+    let records: [String] = NodePackage.searchPath(from: BuildFiles.parent(entry)).flatMap(NodePackage.installationRecords)
+    let inputs: [String] = [entry] + settings + Bundler.extendedSettings(of: settings) + records + extras.inputs
+    let folder: String = try context.result(of: identity, inputs: inputs) { output in
       context.progress("Bundling \(BuildFiles.shown(entry)) with esbuild")
       let report: String = output + "/esbuild-report.json"
       defer { BuildFiles.remove(report) }
@@ -151,6 +153,20 @@ struct Bundler {
       return sources.map { BuildFiles.absolute($0, in: base) }.flatMap { [$0] + Bundler.preferredFiles(to: $0) }
     }
     return BuildProduct(folder: folder, handler: name + handler.export)
+  }
+
+  /// The files that each `tsconfig.json` among these extends by a relative path, directly or not. They may have comments.
+  private static func extendedSettings(of settings: [String]) -> [String] {
+    var pending: [String] = settings.filter { $0.hasSuffix("/tsconfig.json") }
+    var found: Set<String> = []
+    while let file = pending.popLast() {
+      let list: Substring = BuildFiles.text(file)?.firstMatch(of: #/"extends"\s*:\s*(\[[^\]]*|"[^"]*")/#)?.1 ?? ""
+      let paths: [String] = list.split(separator: "\"").filter { $0.hasPrefix(".") }.map {
+        BuildFiles.absolute($0.hasSuffix(".json") ? String($0) : $0 + ".json", in: BuildFiles.parent(file))
+      }
+      pending += paths.filter { found.insert($0).inserted }
+    }
+    return found.sorted()
   }
 
   /// The files that an import of this one would get instead, if they were created.

@@ -106,9 +106,8 @@ struct FunctionBuilder {
     }
     if isPython { built.packages = try RequirementsRepair(context: context).reconcile(built.packages, install: python.install) }
     if isPython { try python.selectInterpreter(hasPackages: built.packages != external) }
-    let edited: [String] = built.packages.filter {
-      !$0.hasPrefix(context.cache.folder + "/") && !["node_modules", "site-packages"].contains(BuildFiles.name($0))
-    }
+    let own: [String] = built.packages.filter { !$0.hasPrefix(context.cache.folder + "/") && BuildFiles.name($0) != "site-packages" }
+    let edited: [String] = own.flatMap { BuildFiles.name($0) == "node_modules" ? NodePackage.installationRecords(in: $0) : [$0] }
     context.inputs.formUnion(edited)
     if !edited.isEmpty, !context.isProduction { built.revision = edited.map { BuildFiles.fingerprint($0) }.joined() }
     return built

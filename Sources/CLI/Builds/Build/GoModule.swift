@@ -38,8 +38,8 @@ struct GoModule {
 
   /// - Returns: a folder with the program at the path `name`.
   func compile(_ program: ProgramSource, files: [String], tags: String?, to name: String, adding extras: PackagePatterns) throws -> String {
-    let replaced: [String] = manifest.components(separatedBy: "=> ").dropFirst()
-      .filter { $0.hasPrefix("../") }.map { BuildFiles.absolute(String($0.prefix { !$0.isWhitespace }), in: folder) }
+    let replaced: [String] =
+      GoModule.outsideModules(in: folder + "/go.mod") + (workspace.map { GoModule.outsideModules(in: $0 + "/go.work") } ?? [])
     let repaired: String? = workspace == nil ? try repairedManifest() : nil
     let targets: [String] = (tags.map { ["-tags=" + $0] } ?? []) + (files.isEmpty ? ["."] : files.map { "./" + $0 })
     let identity: [String] = ["go", program.folder, name, "\(extras.rules)"] + targets + extras.inputs
@@ -50,6 +50,13 @@ struct GoModule {
       try extras.copy(to: output, modules: [], report: context.noteAtOnce)
       return []
     }
+  }
+
+  /// The folders such as `../common` that a go.mod or go.work uses, or that replace a module.
+  private static func outsideModules(in file: String) -> [String] {
+    let lines: [Substring] = (BuildFiles.text(file) ?? "").split(whereSeparator: \.isNewline)
+    let words: [Substring] = lines.flatMap { $0.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("//") } }
+    return words.filter { $0.hasPrefix("../") }.map { BuildFiles.absolute(String($0), in: BuildFiles.parent(file)) }
   }
 
   private func build(_ targets: [String], in package: String, to output: String, repaired: String?) throws {

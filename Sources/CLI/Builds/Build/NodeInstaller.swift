@@ -41,8 +41,10 @@ struct NodeInstaller {
     let files: [String] = Set(names.map { BuildFiles.absolute($0, in: root) } + [lock?.path ?? ""])
       .filter { $0.hasPrefix(root + "/") && BuildFiles.exists($0) }.sorted()
     let inputs: [String] = files + settings + locals + patchFolders.values.sorted()
-    context.inputs.formUnion(inputs + manifests.keys.map { root + $0 + "/package.json" })
-    var key: [String] = [NodePackage.nodeIdentity, workspace?.root ?? "", String(withDevelopment)]
+    context.inputs.formUnion(
+      inputs + manifests.keys.map { root + $0 + "/package.json" } + NodeInstaller.settingsNames.map { "\(root)/\($0)" })
+    // The tool was chosen from an earlier reading of the lock file, which may have been rewritten since.
+    var key: [String] = [NodePackage.nodeIdentity, workspace?.root ?? "", String(withDevelopment), tool.rawValue]
     key += ["pnpm", "yarn", "yarnpkg", "bun"].flatMap(ExternalCommand.locate).map { BuildFiles.fingerprint($0) }
     key += manifests.map { $0.key + $0.value.setting("scripts", .none).text() }.sorted()
     key += inputs.map { BuildFiles.text($0) ?? BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames) }

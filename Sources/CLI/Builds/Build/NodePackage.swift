@@ -34,6 +34,11 @@ struct NodePackage {
     sequence(first: folder) { $0 == "/" ? nil : BuildFiles.parent($0) }.map { $0 + "/node_modules" }.filter(BuildFiles.isFolder)
   }
 
+  /// What changes in a `node_modules` folder when the user installs, as inputs of a build. The folder itself is too large to be one.
+  static func installationRecords(in modules: String) -> [String] {
+    ["*", ".package-lock.json", ".modules.yaml", ".yarn-state.yml", ".yarn-integrity", ".bun/*"].map { "\(modules)/\($0)" }
+  }
+
   /// The packages in a `node_modules` folder.
   static func names(in modules: String) -> [String] {
     BuildFiles.names(in: modules).flatMap { name in
@@ -78,10 +83,7 @@ struct NodePackage {
     let installer: NodeInstaller = try context.once(["installer", root]) {
       try NodeInstaller(root: root, workspace: workspace, context: context)
     }
-    // Node.js and esbuild prefer the project's own packages to those in the cache.
-    if withDevelopment || !context.isProduction, let lock = installer.lock, let other = lock.deviation(among: wanted, in: own) {
-      try context.departFromLock("node_modules has \(other), which \(BuildFiles.shown(lock.path)) does not name; install the project again")
-    }
+    if let lock = installer.lock { try checkOwnPackages(wanted, in: workspace, against: lock, isCertain: withDevelopment) }
     defer { installer.locals.forEach(warnIfUnbuilt) }
     if isComplete, !context.isProduction || withDevelopment && workspace != nil { return own }
     let installed: String = try installer.install(withDevelopment: withDevelopment)
@@ -90,6 +92,20 @@ struct NodePackage {
       return [try NodeDeployment(root: root, installed: installed).modules(of: self, context: context)]
     }
     return try workspace?.modules(of: self, in: installed, context: context) ?? [installed + "/node_modules"]
+  }
+
+  /// Node.js and esbuild prefer the project's own packages to those in the cache.
+  /// - Parameter isCertain: false for unbundled code, which may be copied to a node without them.
+  private func checkOwnPackages(_ wanted: [JSONMember], in workspace: NodeWorkspace?, against lock: NodeLock, isCertain: Bool) throws {
+    var importers: [(folder: String, packages: [JSONMember])] = [(folder, wanted)]
+    if let workspace {
+      importers += workspace.siblings(of: self).map { (workspace.root + $0, workspace.manifests[$0]?[at: "dependencies"].members ?? []) }
+    }
+    let deviations: [String] = importers.compactMap { lock.deviation(among: $0.packages, in: NodePackage.searchPath(from: $0.folder)) }
+    guard let other = deviations.first else { return }
+    let problem: String = "node_modules has \(other), which \(BuildFiles.shown(lock.path)) does not name; install the project again"
+    guard context.isProduction, !isCertain else { return try context.departFromLock(problem) }
+    context.note("warning: \(problem), or copy it to the node without node_modules")
   }
 
   private func warnIfUnbuilt(_ local: String) {

@@ -53,8 +53,8 @@ struct NodeWorkspace {
     }
   }
 
-  /// The search path of a package. It ends with the source of the other packages that it needs, whose edits restart a function.
-  func modules(of package: NodePackage, in target: String, context: BuildContext) throws -> [String] {
+  /// The keys of `manifests` for the other packages that a package needs, directly or not.
+  func siblings(of package: NodePackage) -> [String] {
     var unvisited: [String: String] = self.folders
     var (names, used): ([String], [String]) = (package.dependencies(withDevelopment: true).map(\.name), [])
     while let name = names.popLast() {
@@ -62,6 +62,12 @@ struct NodeWorkspace {
       used.append(folder)
       names += (manifests[folder]?["dependencies"]?.objectValue ?? []).map(\.name)
     }
+    return used
+  }
+
+  /// The search path of a package. It ends with the source of the other packages that it needs, whose edits restart a function.
+  func modules(of package: NodePackage, in target: String, context: BuildContext) throws -> [String] {
+    let used: [String] = siblings(of: package)
     let folders: [String] = ([String(package.folder.dropFirst(root.count)), ""] + used).map { target + $0 + "/node_modules" }
     for folder in used {
       for name in (manifests[folder]?["dependencies"]?.objectValue ?? []).map(\.name) {

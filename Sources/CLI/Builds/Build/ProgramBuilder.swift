@@ -132,8 +132,16 @@ struct ProgramBuilder {
       }
       guard let file = reports.compactMap({ $0["executable"]?.stringValue }).last else { throw FunctionError("cargo has built no program") }
       try BuildFiles.copy(file, to: output + "/bootstrap")
-      return reports.filter { $0["package_id"]?.stringValue?.contains("path+file:") == true }
+      let crates: [String] = reports.filter { $0["package_id"]?.stringValue?.contains("path+file:") == true }
         .compactMap { $0["manifest_path"]?.stringValue }.map(BuildFiles.parent)
+      let covered: [String] = crates + [binary.workspace, context.cache.folder]
+      return crates + ProgramBuilder.sources(ofRustProgram: file).filter { path in !covered.contains { path.hasPrefix($0 + "/") } }
     }
+  }
+
+  /// Cargo lists them beside the program, as a rule for make. They include the files of `include_str!` and `rerun-if-changed`.
+  private static func sources(ofRustProgram file: String) -> [String] {
+    let rule: String = (BuildFiles.text(file + ".d") ?? "").replacing("\\ ", with: "\0")
+    return rule.split(whereSeparator: \.isWhitespace).dropFirst().map { BuildFiles.absolute(String($0).replacing("\0", with: " ")) }
   }
 }

@@ -102,6 +102,8 @@ def with_sources(lines: "list[str]", folder: str) -> "list[tuple[str, Any]]":
         name = normalized(name)
         written = {"extras": re.findall(r"[\w.-]+", extras), "specifier": specifier.rstrip(), "markers": markers}
         relative = re.match(r"\s*@\s*(?:file:///\$\{PROJECT_ROOT\}/|\{root:uri\}/|(?:file:)?(?=\.))(.*\S)", specifier)
+        if os.path.isdir(specifier.partition("file://")[2].strip()):
+            result["warnings"].append("%s has an absolute path, so edits to it are not installed; write a relative one" % name)
         if relative:
             written["path"] = os.path.normpath(os.path.join(folder, relative[1]))
         sources: "list[Any]" = next(filter(None, ([entry for key, entry in each if key == name] for each in tables)), [{}])
@@ -225,7 +227,7 @@ def pins(remote: "dict[str, Any]") -> "dict[str, list[str]]":
         found[name] = []
         choices = for_this_platform(name, remote.get(name, {}))
         versions = [package.get("version", "0") for package in choices] or [None]
-        is_current = name not in remote or any(allows(requirement(name, remote[name]), version) for version in versions)
+        is_current = name not in remote or name in overridden or any(allows(requirement(name, remote[name]), each) for each in versions)
         if "locked" in result and not is_current:
             result["problems"].append("%s has no version of %s that the manifest allows; lock the project again" % (lock_name, name))
         for package in choices:
@@ -369,6 +371,7 @@ given = os.environ.get("PIP_INDEX_URL") or os.environ.get("UV_DEFAULT_INDEX")
 root, members = find_workspace(here)
 lock_name, lock = choose_lock()
 visited: "set[tuple[str, ...]]" = set()  # The folder and the extras of each local package.
+overridden = {normalized(each["name"]) for each in lock.get("manifest", {}).get("overrides", [])}
 commits: "dict[str, str]" = {}
 locked: "dict[str, list[Any]]" = {}
 for item in lock.get("package", lock.get("packages", [])):

@@ -109,7 +109,7 @@ def add_own_package() -> None:
 add_own_package()
 if hasattr(sys, "addaudithook"):  # Since Python 3.8.
     sys.addaudithook(notice)
-for owner, names in ((os.path, ("exists", "isfile", "isdir")), (pathlib.Path, ("exists", "is_file", "is_dir"))):
+for owner, names in ((os.path, ("exists", "lexists", "isfile", "isdir")), (pathlib.Path, ("exists", "is_file", "is_dir"))):
     for name in names:
         setattr(owner, name, noticing(getattr(owner, name)))
 hidden = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
