@@ -12,6 +12,8 @@ SYNTHESIZER = """
 const fs = require('fs'), env = process.env, context = JSON.parse(env.CDK_CONTEXT_JSON), artifacts = {};
 fs.appendFileSync('runs.log', 'x');
 fs.readdirSync('src');
+fs.writeFileSync('own.txt', '');
+fs.readFileSync('own.txt');
 for (const name of ['Pipeline/Prod', 'First', 'Second']) {
   const SEEN = [name, require('./word'), require('left').id, context.a, context.b, env.CDK_DEFAULT_ACCOUNT, process.env.FLAVOUR].join(' ');
   const templateFile = name.replace('/', '') + '.template.json';

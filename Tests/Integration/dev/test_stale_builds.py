@@ -1,9 +1,9 @@
 """A cached build or a local resource is replaced after a change to anything that it depends on."""
 import json
 
-from support.harness import free_port, full_only
+from support.harness import Process, binary, free_port, full_only, wait_until
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import Dev, command, function, returning, template, write
+from support.serverless import Dev, command, function, get, returning, template, write
 from test_added_programs import program, service
 from test_build import GO, RUST, built, python, requiring, versions
 from test_dev_resources import Case, project, resource, sub
@@ -76,8 +76,8 @@ class StaleBuilds(BuildCase):
 
     def test_a_workspace_follows_its_installed_packages_and_an_extended_tsconfig(self) -> None:
         def installed(version: str) -> dict[str, object]:
-            return {"node_modules/left/package.json": {"version": version}, "node_modules/left/index.js": f"exports.id = '{version}'",
-                    "node_modules/.package-lock.json": {"left": version}}
+            return {"node_modules/left/package.json": {"name": "fork", "version": version},
+                    "node_modules/left/index.js": f"exports.id = '{version}'", "node_modules/.package-lock.json": {"left": version}}
 
         def mapping(file: str) -> dict[str, object]:
             return {"base.json": {"compilerOptions": {"baseUrl": ".", "paths": {"chosen": [file]}}}}
@@ -85,7 +85,7 @@ class StaleBuilds(BuildCase):
         stack = template(Hello=built(function(CodeUri="api", Handler="typed.handler"), "esbuild"), Plain=function("/plain", CodeUri="api"))
         folder = self.project({
             "template.yaml": stack, "package.json": {"workspaces": ["api", "words"]}, **installed("1.0.0"), **mapping("words/index.js"),
-            "package-lock.json": {"packages": {"node_modules/left": {"version": "2.0.0"}, "words": {}}},
+            "package-lock.json": {"packages": {"node_modules/left": {"name": "fork", "resolved": "/fork-2.0.0.tgz"}, "words": {}}},
             "api/package.json": {"name": "api", "dependencies": {"words": "*"}}, "api/index.js": requiring("words"),
             "api/typed.ts": requiring("chosen"), "api/tsconfig.json": {"extends": "../base"}, "other.js": "exports.id = 'other'",
             "words/package.json": {"name": "words", "dependencies": {"left": "2.0.0"}},
@@ -99,6 +99,7 @@ class StaleBuilds(BuildCase):
                 write(folder, files)
                 self.assert_body(dev, bundled)
                 self.assert_body(dev, plain, "/plain")
+            self.assertNotIn("has left 2.0.0", dev.process.output)
 
     @full_only
     def test_go_and_rust_follow_sources_outside_their_workspace(self) -> None:
@@ -129,11 +130,24 @@ class StaleTerraform(TerraformCase):
         module = {name: value for name, value in JSON_MODULE.items() if name != "locals"}
         module["data"] = {"archive_file": {"code": {"output_path": "code.zip", "source_dir": "absent"}}}
         dev = self.serve({"main.tf.json": module, "text.tf": 'locals { text = var.words[1] }', "late/notes": ""})
-        self.assertEqual(dev.get("/").status, 501)
+        write(self.folder, {"late/data": ""})
+        self.assertEqual((dev.get("/").status, dev.process.output.count("Applying a private copy")), (501, 1))
         for files, body in (({"late/index.js": code}, "b"), ({"a.auto.tfvars.json": {"words": ["c", "d"]}}, "d"),
                             ({"text.tf": 'locals { text = file("texts/one") }'}, "d"), ({"texts/one": "read"}, "read")):
             write(self.folder, files)
             self.assert_body(dev, body)
+
+    def test_a_log_in_the_project_does_not_repeat_a_failed_apply(self) -> None:
+        module = JSON_MODULE | {"data": {"archive_file": {"code": {"output_path": "code.zip", "source_dir": "."}}}}
+        folder = self.project({"main.tf.json": module, "index.js": returning("hi"), "output.txt": ""})
+        port = free_port()
+        process = Process(["/bin/sh", "-c", f'exec "$0" dev --listen {port} >output.txt 2>&1', binary()], folder, self.environment)
+        self.addCleanup(process.kill)
+        wait_until(lambda: "Ready." in (folder / "output.txt").read_text(), "dev is ready", 120)
+        write(folder, {"broken.tf": "locals {"})
+        for _ in range(5):
+            self.assertEqual(get(port, "/hello", host="localhost").body, b"hi")
+        self.assertLessEqual((folder / "output.txt").read_text().count("Reading the Terraform project"), 3)
 
 
 class StaleSubscriptions(Case):

@@ -148,7 +148,7 @@ public final class BuildContext {
         return getenv(String(path.dropFirst(BuildContext.variablePrefix.count))).map { cache.digest([String(cString: $0)]) } ?? ""
       }
       // A listing is read again after the build. Otherwise one that adds a new name each time would run forever.
-      if path.hasSuffix("/*") { return BuildFiles.fingerprint(path, skipping: BuildContext.generatedNames) }
+      if BuildFiles.isListing(path) { return BuildFiles.fingerprint(path, skipping: BuildContext.generatedNames) }
       return once(["fingerprint", path] + skipped.sorted()) {
         BuildFiles.fingerprint(path, skipping: skipped.union(BuildContext.generatedNames))
       }

@@ -9,7 +9,7 @@ public enum BuildFiles {
 
   public static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
   public static func isFolder(_ path: String) -> Bool { FunctionPackager.isFolder(path) }
-  static func isFile(_ path: String) -> Bool { exists(path) && !isFolder(path) }
+  public static func isFile(_ path: String) -> Bool { exists(path) && !isFolder(path) }
   public static func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
   public static func names(in folder: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
@@ -63,12 +63,15 @@ public enum BuildFiles {
     { throw FunctionError(error.description) }
   }
 
+  public static func isListing(_ input: String) -> Bool { input.hasSuffix("/*") || input.hasSuffix("/**") }
+
   /// Changes when the file, or a file in the folder, is written, added or removed.
-  /// For `FOLDER/*`, it changes only with the names in that folder.
+  /// For `FOLDER/*`, it changes only with the names in that folder, and for `FOLDER/**` with those of its subfolders.
   /// - Parameter skipped: the names of files and folders that do not count.
   public static func fingerprint(_ path: String, skipping skipped: Set<String> = []) -> String {
-    if path.hasSuffix("/*") {
+    if isListing(path) {
       let entries: [String] = names(in: parent(path)).filter { !skipped.contains($0) && !WorkingTree.isNoise($0) }
+        .filter { path.hasSuffix("/*") || isFolder("\(parent(path))/\($0)") }
       return String(StableHash.hash(entries.sorted().joined(separator: "/")), radix: 36)
     }
     var status: stat = stat()

@@ -89,10 +89,14 @@ struct NodeLock {
     for name in packages.filter({ NodeLock.isRange($0.value) }).map(\.name) where !path.hasSuffix(".lockb") {
       guard let file = modules.map({ "\($0)/\(name)/package.json" }).first(where: BuildFiles.exists),
         URL(fileURLWithPath: file).resolvingSymlinksInPath().path.contains("/node_modules/"),
-        let version = (try? BuildFiles.document(file))?["version"]?.stringValue
+        let installed = try? BuildFiles.document(file), let version = installed["version"]?.stringValue
       else { continue }
+      // An override may have put another package in its place.
+      let ownName: String = BuildFiles.name(installed["name"]?.stringValue ?? name)
       let separators: [String] = ["-", "@", "@npm:", "/", #"":{"version":""#]
-      guard !separators.contains(where: { mentions(BuildFiles.name(name) + $0 + version) }) else { continue }
+      guard !separators.contains(where: { mentions(BuildFiles.name(name) + $0 + version) || mentions(ownName + $0 + version) }) else {
+        continue
+      }
       return "\(Shown.text(name)) \(Shown.text(version))"
     }
     return nil

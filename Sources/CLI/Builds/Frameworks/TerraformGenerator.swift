@@ -65,10 +65,9 @@ struct TerraformGenerator {
       JSONMember(String($0.key.trimmingPrefix("terraform:")), .string($0.value))
     }
     let top: String = BuildFiles.folders(from: project.folder, upTo: context.root).last ?? project.folder
-    let repository: String = BuildFiles.repository(of: project.folder) ?? top
     let request: JSONValue = [
       "program": .string(try program()), "folder": .string(project.folder), "settings": .object(settings),
-      "repository": .string(repository), "account": .string(ExecuteAPISettings().account),
+      "repository": .string(BuildFiles.repository(of: project.folder) ?? top), "account": .string(ExecuteAPISettings().account),
       "cache": .string(context.cache.path("terraform", key: [project.folder])), "guest": .string(guest ?? ""),
     ]
     let usual: PythonInterpreter? = PythonInterpreter.standard.flatMap { $0.minor >= 10 ? $0 : nil }
@@ -82,8 +81,7 @@ struct TerraformGenerator {
     context.progress("Reading the Terraform project in \(BuildFiles.shown(project.folder))")
     try ExternalCommand([python.executable, "-BES", "-Xutf8", output + "/program/main.py", output]).run { context.progress($0) }
     if let failure = BuildFiles.text(output + "/failure") {
-      // The correction may be in a file that no apply has read yet.
-      if guest == nil { context.inputs.insert(repository) }
+      context.inputs.formUnion((BuildFiles.text(output + "/suspects") ?? "").split(separator: "\n").map(String.init))
       throw FunctionError(failure)
     }
     return try JSONDecoder().decode(GeneratedProject.self, from: Data((BuildFiles.text(output + "/project.json") ?? "").utf8))

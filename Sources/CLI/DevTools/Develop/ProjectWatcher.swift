@@ -1,4 +1,5 @@
 // Notices edits to a project's files with inotify, and holds requests back until those edits are served.
+import Builds
 import Foundation
 import Functions
 import Runtime
@@ -21,6 +22,10 @@ final class ProjectWatcher: Sendable {
   private static let settleSeconds: TimeInterval = 0.15
 
   private let descriptor: Int32 = inotify_init1(Int32(IN_NONBLOCK | IN_CLOEXEC))
+  /// The files that this process prints to. A failed build prints at each reload, which would cause the next one.
+  private let outputNames: [String] = [1, 2].map { "/proc/self/fd/\($0)" }.filter(BuildFiles.isFile).compactMap {
+    (try? FileManager.default.destinationOfSymbolicLink(atPath: $0)).map(BuildFiles.name)
+  }
   private let state = Locked(State())
   private let reload: @Sendable () -> Void
 
@@ -38,13 +43,13 @@ final class ProjectWatcher: Sendable {
     }
   }
 
-  /// Watches files, folders with everything below them, and paths that do not exist yet. A name can be `*` or `*.EXTENSION`.
+  /// Watches files, folders with everything below them, and paths that do not exist yet. A name can be `*`, `**` or `*.EXTENSION`.
   func watch(_ paths: [String]) {
     for path in Set(paths) {
       let url: URL = URL(fileURLWithPath: path).standardizedFileURL
       for var entry in Set([url, url.resolvingSymlinksInPath()]) {
         while entry.path != "/" && !FunctionPackager.isFolder(entry.deletingLastPathComponent().path) { entry.deleteLastPathComponent() }
-        add(entry.deletingLastPathComponent().path, name: entry.lastPathComponent == "*" ? nil : entry.lastPathComponent)
+        add(entry.deletingLastPathComponent().path, name: BuildFiles.isListing(entry.path) ? nil : entry.lastPathComponent)
       }
       guard FunctionPackager.isFolder(path), let tree = try? WorkingTree(path) else { continue }
       for folder in tree.folders { add(folder, name: nil) }
@@ -110,7 +115,8 @@ final class ProjectWatcher: Sendable {
         // An overflow of the queue has no name and no known watch, so it counts as a change.
         let names: Set<String>? = state.filters[watch] ?? nil
         let patterns: [String] = [1, 2].map { "*." + name.split(separator: ".").suffix($0).joined(separator: ".") }
-        matters = matters || name.isEmpty || (names.map { !$0.isDisjoint(with: patterns + [name]) } ?? !WorkingTree.isNoise(name))
+        let isNoise: Bool = WorkingTree.isNoise(name) || outputNames.contains(name)
+        matters = matters || name.isEmpty || (names.map { !$0.isDisjoint(with: patterns + [name]) } ?? !isNoise)
       }
     }
     if matters { state.changes += 1 }

@@ -18,7 +18,8 @@ public struct RunningDev: Codable {
   private static var folder: String { ProjectData.root + "/running" }
 
   init(_ options: DevOptions) {
-    folders = [BuildFiles.absolute("."), options.projectFolder]
+    folders =
+      [BuildFiles.absolute("."), options.projectFolder] + options.optionalPrograms.map { BuildFiles.parent(BuildFiles.absolute($0)) }
     (address, configuration, stage) = (options.localAddress(ofAPI: 0), options.dataFolder + "/tidegate.json", options.stage)
   }
 

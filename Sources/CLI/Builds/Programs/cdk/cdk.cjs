@@ -216,6 +216,15 @@ fs.readFileSync = function (file, ...rest) {
   if (typeof file === 'string') read.add(path.resolve(file));
   return readFileSync.call(this, file, ...rest);
 };
+// As inputs, the files that the application writes would cause one synthesis after another.
+const written = new Set();
+for (const [name, index] of [['writeFileSync', 0], ['appendFileSync', 0], ['renameSync', 1], ['copyFileSync', 1]]) {
+  const usual = fs[name];
+  fs[name] = function (...values) {
+    if (typeof values[index] === 'string') written.add(path.resolve(values[index]));
+    return usual.apply(this, values);
+  };
+}
 // The CDK and other packages search the project too, so only calls from the project's own code count.
 for (const [name, folderOf] of [['readdirSync', path.resolve], ['existsSync', (file) => path.resolve(file, '..')]]) {
   const usual = fs[name];
@@ -234,6 +243,7 @@ process.on('exit', () => {
   const isSource = (file) => file.startsWith(project + '/') && !/\/(node_modules|site-packages)\//.test(file);
   // ES modules are loaded unseen, so the usual folders of an application stand for them.
   const unseen = isSource(main) && !read.has(main) && !require.main ? [main, path.resolve('bin'), path.resolve('lib')] : [];
-  const files = [...read, ...unseen].filter(isSource).flatMap((file) => [file, file.replace(/\.js$/, '.ts')]);
+  const files = [...read, ...unseen].filter(isSource).flatMap((file) => [file, file.replace(/\.js$/, '.ts')])
+    .filter((file) => !written.has(file));
   fs.appendFileSync(path.join(output, 'files-read'), files.join('\n') + '\n');
 });

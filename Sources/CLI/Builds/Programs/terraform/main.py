@@ -201,6 +201,14 @@ def generate(project: Project) -> dict[str, object]:
             "wording": wording(template, text), "appliedCode": [name for name in template.by_id if "code." + name in project.used_settings]}
 
 
+def suspects(project: Project, error: str) -> set[str]:
+    """The paths in which the user may correct an error. A failed apply does not report the files that it has read."""
+    modules = [Path(file) for file in project.inputs if file.endswith((".tf", ".tofu", ".tf.json", ".tofu.json"))]
+    words = {word for file in modules if file.is_file() for word in re.findall(r"[\w.-]+", file.read_text(errors="replace"))}
+    named = {str(file) for file in project.files if file.suffix in DATA_SUFFIXES or file.name in words}
+    return project.inputs | named | {str(project.path(path)) for path in re.findall(r'no file exists at "(.+?)"', error)}
+
+
 def main(output: Path, attempts: int = 3) -> None:
     request = json.loads((output / "request.json").read_bytes())
     project = Project(**request | {name: Path(request[name]) for name in ("folder", "repository", "cache")}, output=output)
@@ -223,6 +231,7 @@ def main(output: Path, attempts: int = 3) -> None:
         if not project.guest:
             # A variable's placeholder may be the cause.
             sys.stdout.writelines(notice + "\n" for notice in project.notices)
+            (output / "suspects").write_text("\n".join(suspects(project, message)), encoding="utf-8")
         (output / "failure").write_text(message, encoding="utf-8")
 
 

@@ -73,9 +73,11 @@ class Project:
                 folders.clear()
             yield folder, names
 
-    def watch_names(self, top: Path) -> None:
-        """After a search in vain: a new or deleted file below this folder causes another apply."""
-        self.inputs.update(folder + "/*" for folder, _ in itertools.islice(self.walk(top), WATCHED_FOLDERS_MAX))
+    def await_files(self, names: list[str]) -> None:
+        """After a search in vain: a new folder, or a new file with one of these names, causes another apply."""
+        for folder, _ in itertools.islice(self.walk(self.repository), WATCHED_FOLDERS_MAX):
+            candidates = [os.path.join(folder, os.path.basename(name)) for name in names]
+            self.inputs.update([folder + "/**"], (file for file in candidates if not os.path.exists(file)))
 
     def has_edits_since(self, time_ns: int) -> bool:
         return any(os.path.isfile(file) and os.stat(file).st_ctime_ns >= time_ns for file in self.inputs
@@ -149,6 +151,7 @@ class Project:
         if source.startswith((".", "/")):
             folder = Path(os.path.normpath(caller / source.replace("\\\\", "/")))
             if not folder.is_dir():
+                self.inputs.add(str(folder))
                 raise ProjectError(f"{call.place}: the module's folder {shown(folder)} does not exist; add it, or correct `source`")
             return folder
         version = f"version = {call.attributes['version'].text}" if "version" in call.attributes else ""

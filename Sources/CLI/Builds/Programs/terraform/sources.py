@@ -101,7 +101,7 @@ class Sources:
         has_webpack = is_node and any(file.stem == "webpack.config" and file.parent in path.parents for file in self.project.files)
         if path.exists() or (has_webpack and not self.folders_with(names)):
             return {"Code": str(path)}
-        self.project.watch_names(self.project.repository)
+        self.project.await_files(names)
         step = self.build_step(path, is_node)
         problem = f"{shown(path)} does not exist, and its source is not certain; {step}"
         if not self.folders_with(names):
