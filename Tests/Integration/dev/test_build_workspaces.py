@@ -123,8 +123,16 @@ class Node(ProductionCase):
             self.skipTest(f"{tool} is not installed")
         self.environment.update(HOME=str(self.cache), CI="")
         root = self.workspace(sibling, more)
-        done = subprocess.run([tool, "install"], cwd=root, env=self.environment, capture_output=True, text=True, check=False)
+        environment = self.environment | {"YARN_NODE_LINKER": "node-modules"}
+        done = subprocess.run([tool, "install"], cwd=root, env=environment, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertNotIn("node_modules has", self.build("api/template.yaml"))
+        if tool != "yarnpkg":
+            # The sibling gets the version that only `api` locks.
+            file = next(each for each in (root / "words", root) if (each / "node_modules/left").exists()) / "node_modules/left/package.json"
+            file.unlink()
+            file.write_text('{"name": "left", "version": "2.0.0"}')
+            self.assertIn("node_modules has left 2.0.0", self.build("api/template.yaml"))
         for folder in (".", "api", "words"):
             shutil.rmtree(root / folder / "node_modules", ignore_errors=True)
         self.npm.publish("left", "1.1.0")

@@ -85,8 +85,10 @@ struct NodeLock {
   }
 
   /// The name and version of the first of these packages that is installed in another version than the locked one.
-  func deviation(among packages: [JSONMember], in modules: [String]) -> String? {
-    for name in packages.filter({ NodeLock.isRange($0.value) }).map(\.name) where !path.hasSuffix(".lockb") {
+  /// - Parameter locked: gives a package's exact version. Without one, any version that the file mentions is accepted.
+  func deviation(among packages: [JSONMember], in modules: [String], locked: (JSONMember) -> String? = { _ in nil }) -> String? {
+    for package in packages where NodeLock.isRange(package.value) && !path.hasSuffix(".lockb") {
+      let name: String = package.name
       guard let file = modules.map({ "\($0)/\(name)/package.json" }).first(where: BuildFiles.exists),
         URL(fileURLWithPath: file).resolvingSymlinksInPath().path.contains("/node_modules/"),
         let installed = try? BuildFiles.document(file), let version = installed["version"]?.stringValue
@@ -94,10 +96,8 @@ struct NodeLock {
       // An override may have put another package in its place.
       let ownName: String = BuildFiles.name(installed["name"]?.stringValue ?? name)
       let separators: [String] = ["-", "@", "@npm:", "/", #"":{"version":""#]
-      guard !separators.contains(where: { mentions(BuildFiles.name(name) + $0 + version) || mentions(ownName + $0 + version) }) else {
-        continue
-      }
-      return "\(Shown.text(name)) \(Shown.text(version))"
+      let isMentioned: Bool = separators.contains { mentions(BuildFiles.name(name) + $0 + version) || mentions(ownName + $0 + version) }
+      if !isMentioned || locked(package).map({ $0 != version }) == true { return "\(Shown.text(name)) \(Shown.text(version))" }
     }
     return nil
   }

@@ -101,9 +101,16 @@ struct NodePackage {
     if let workspace {
       importers += workspace.siblings(of: self).map { (workspace.root + $0, workspace.manifests[$0]?[at: "dependencies"].members ?? []) }
     }
-    let deviations: [String] = importers.compactMap { lock.deviation(among: $0.packages, in: NodePackage.searchPath(from: $0.folder)) }
+    let deviations: [String] = importers.compactMap { importer in
+      lock.deviation(among: importer.packages, in: NodePackage.searchPath(from: importer.folder)) { package in
+        // Parsing a large lock file would delay each edit under `dev`.
+        guard context.isProduction, let workspace else { return nil }
+        return context.once(["locked versions", lock.path]) { LockedVersions(lock, of: workspace) }.version(
+          of: package, for: importer.folder)
+      }
+    }
     guard let other = deviations.first else { return }
-    let problem: String = "node_modules has \(other), which \(BuildFiles.shown(lock.path)) does not name; install the project again"
+    let problem: String = "node_modules has \(other), but \(BuildFiles.shown(lock.path)) locks another version; install the project again"
     guard context.isProduction, !isCertain else { return try context.departFromLock(problem) }
     context.note("warning: \(problem), or copy it to the node without node_modules")
   }
