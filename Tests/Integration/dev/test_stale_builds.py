@@ -48,6 +48,20 @@ class StaleBuilds(BuildCase):
             self.assert_body(dev, body, "/")
         self.assertEqual(dev.process.output.count("$ python3 app.py"), 4, dev.process.output)
 
+    def test_a_build_that_changes_its_own_input_does_not_repeat_forever(self) -> None:
+        self.use_any_installer()
+        for name in ("aws_cdk", "pip"):
+            wheel(self.wheels, name, "2.0")
+        app = "import os; open('stamp.json').read(); os.system('echo >>stamp.json')\n" + SYNTHESIZER
+        dev = self.serve({"infra/cdk.json": {"app": "python3 app.py"}, "infra/app.py": app, "infra/requirements.txt": "aws_cdk",
+                          "infra/stamp.json": "", "infra/parts/a": "", "infra/flags/on": "", "word.json": {"word": "1"}}, "infra/cdk.json")
+        write(self.folder, {"word.json": {"word": "2"}})
+        wait_until(lambda: "stamp.json changes each time" in dev.process.output, "the warning")
+        for word in "34":
+            write(self.folder, {"word.json": {"word": word}})
+            self.assert_body(dev, "a True " + word, "/")
+        self.assertLess(dev.process.output.count("$ python3 app.py"), 15, dev.process.output)
+
     def test_a_build_ships_the_current_wheel_and_the_target_of_a_layers_link(self) -> None:
         self.use_any_installer()
         layer = built({"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}, PYTHON)

@@ -81,7 +81,12 @@ final class DevSession: DevelopmentSession {
 
   func beginReload() -> () -> Void {
     let edits: UInt64 = watcher.beginReload()
-    return { [watcher] in watcher.endReload(edits) }
+    return { [watcher, output] in
+      guard let name = watcher.endReload(edits) else { return }
+      output.write(
+        "warning: \(Shown.text(name)) changes each time that the project is built, so the next build waits for a request; "
+          + "to avoid these builds, write that file only when its content changes, or outside the project")
+    }
   }
 
   /// The snapshot with its application wrapped in a `DevApplication`.

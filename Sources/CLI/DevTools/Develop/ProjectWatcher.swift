@@ -11,15 +11,30 @@ final class ProjectWatcher: Sendable {
     /// By watch descriptor: the names that matter in that folder, or nil for all.
     var filters: [Int32: Set<String>?] = [:]
     var changes: UInt64 = 0
+    /// The changes that a running or queued reload covers.
+    var claimed: UInt64 = 0
     var served: UInt64 = 0
+    /// Nil between reloads.
+    var changedDuringReload: Set<String>?
+    /// By a file's name: the number of consecutive reloads during which it has changed.
+    var repeats: [String: Int] = [:]
     /// Some folder could not be watched, so every request has to look at the files.
     var isIncomplete: Bool = false
     var waiting: [(changes: UInt64, resume: @Sendable () -> Void)] = []
+
+    /// Returns whether the caller must request a reload. During a reload, that is left to `endReload`.
+    mutating func claimChanges() -> Bool {
+      guard changedDuringReload == nil, changes > claimed else { return false }
+      claimed = changes
+      return true
+    }
   }
 
   private static let events = UInt32(IN_MODIFY | IN_ATTRIB | IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_DELETE_SELF)
   /// An editor or a build tool writes several times in a row. Without a request, a reload waits this long for the rest.
   private static let settleSeconds: TimeInterval = 0.15
+  /// A file that changes during this many reloads in a row is probably written by them. Only a request then starts the next one.
+  private static let repeatsMax: Int = 5
 
   private let descriptor: Int32 = inotify_init1(Int32(IN_NONBLOCK | IN_CLOEXEC))
   /// The files that this process prints to. A failed build prints at each reload, which would cause the next one.
@@ -38,7 +53,7 @@ final class ProjectWatcher: Sendable {
         var watched = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         guard poll(&watched, 1, -1) > 0 else { continue }
         Thread.sleep(forTimeInterval: ProjectWatcher.settleSeconds)
-        if state.withLock({ countChanges(&$0) }) { reload() }
+        if state.withLock({ countChanges(&$0) && $0.claimChanges() }) { reload() }
       }
     }
   }
@@ -73,9 +88,9 @@ final class ProjectWatcher: Sendable {
   func isCurrent(otherwise resume: () -> @Sendable () -> Void) -> Bool {
     let (isCurrent, isNews): (Bool, Bool) = state.withLock { state in
       if state.isIncomplete { state.changes += 1 }
-      let isNews: Bool = countChanges(&state) || state.isIncomplete
+      _ = countChanges(&state)
       if state.changes != state.served { state.waiting.append((state.changes, resume())) }
-      return (state.changes == state.served, isNews)
+      return (state.changes == state.served, state.claimChanges())
     }
     if isNews { reload() }
     return isCurrent
@@ -85,18 +100,31 @@ final class ProjectWatcher: Sendable {
   func beginReload() -> UInt64 {
     state.withLock { state in
       _ = countChanges(&state)
+      state.claimed = state.changes
+      state.changedDuringReload = []
       return state.changes
     }
   }
 
   /// Releases the requests that waited for this reload, whether it succeeded or not.
-  func endReload(_ changes: UInt64) {
+  /// - Returns: the name of a file that has just been found to change at every reload.
+  func endReload(_ changes: UInt64) -> String? {
     let due: [@Sendable () -> Void] = state.withLock { state in
       state.served = changes
       defer { state.waiting.removeAll { $0.changes <= changes } }
       return state.waiting.filter { $0.changes <= changes }.map(\.resume)
     }
     for resume in due { resume() }
+    let (repeated, reloads): (String?, Bool) = state.withLock { state in
+      _ = countChanges(&state)
+      let names: Set<String> = state.changedDuringReload.take() ?? []
+      state.repeats = Dictionary(uniqueKeysWithValues: names.map { ($0, state.repeats[$0, default: 0] + 1) })
+      let loops: Bool = state.repeats.values.contains { $0 >= ProjectWatcher.repeatsMax }
+      let repeated: String? = state.repeats.filter { $0.value == ProjectWatcher.repeatsMax }.keys.min()
+      return (repeated, (!loops || !state.waiting.isEmpty) && state.claimChanges())
+    }
+    if reloads { reload() }
+    return repeated
   }
 
   /// Reads the queued events, and returns whether one of them matters.
@@ -116,7 +144,9 @@ final class ProjectWatcher: Sendable {
         let names: Set<String>? = state.filters[watch] ?? nil
         let patterns: [String] = [1, 2].map { "*." + name.split(separator: ".").suffix($0).joined(separator: ".") }
         let isNoise: Bool = WorkingTree.isNoise(name) || outputNames.contains(name)
-        matters = matters || name.isEmpty || (names.map { !$0.isDisjoint(with: patterns + [name]) } ?? !isNoise)
+        guard name.isEmpty || (names.map { !$0.isDisjoint(with: patterns + [name]) } ?? !isNoise) else { continue }
+        matters = true
+        if !name.isEmpty { state.changedDuringReload?.insert(name) }
       }
     }
     if matters { state.changes += 1 }
