@@ -8,9 +8,11 @@ public enum Master {
   /// Runs until the serving process has left for good. Call it from the main thread of a process that has no other threads: signals
   /// are read from a descriptor, and the serving process dies with the thread that started it.
   /// - Parameter arguments: what follows `tidegate run`; the serving process gets the same after `tidegate serve`.
+  /// - Parameter stopsWithTerminal: whether to stop when the terminal is closed. SIGHUP alone still reloads.
   /// - Returns: 0 ok, 1 bad start, 2 forced, 3 failed cleanup.
-  public static func run(arguments: [String]) -> Int32 {
+  public static func run(arguments: [String], stopsWithTerminal: Bool = false) -> Int32 {
     guard let loop = MasterLoop(arguments: arguments) else { return MasterExit.badStart }
+    if stopsWithTerminal { loop.terminal = TerminalWatch() }
     return loop.run()
   }
 }
@@ -32,6 +34,7 @@ final class MasterLoop {
   var control: Int32 = -1
   /// Messages that the control socket did not take yet, with descriptors that we own.
   var unsent: [(bytes: [UInt8], descriptors: [Int32])] = []
+  var terminal: TerminalWatch?
   var crashRegion: Int32 = -1
   var pid: Int32 = 0
   /// The server that died last, for its report.
@@ -77,13 +80,14 @@ final class MasterLoop {
       pollfd(fd: signalDescriptor, events: Int16(POLLIN), revents: 0),
       // A negative descriptor is skipped by poll(2).
       pollfd(fd: control, events: Int16(POLLIN) | (unsent.isEmpty ? 0 : Int16(POLLOUT)), revents: 0),
+      pollfd(fd: terminal?.watchedDescriptor ?? -1, events: 0, revents: 0),
     ]
     var timeout: Int32 = -1
     if let deadline = [supervision.deadline, upgrade.steps.deadline].compactMap(\.self).min() {
       let now = tg_now(CLOCK_MONOTONIC)
       timeout = deadline <= now ? 0 : Int32(clamping: (deadline - now + 999_999) / 1_000_000)
     }
-    let count = poll(&watched, 2, timeout)
+    let count = poll(&watched, 3, timeout)
     guard count >= 0 || errno == EINTR else {
       MasterLog.line(.error, "poll failed", [("cause", String(cString: strerror(errno)))])
       return
@@ -93,6 +97,10 @@ final class MasterLoop {
       readControl()
     }
     if count > 0 && watched[0].revents != 0 { readSignals() }
+    if count > 0 && watched[2].revents != 0 {
+      terminal = nil
+      if supervision.state != .stopping { stop() }
+    }
     if let deadline = supervision.deadline, tg_now(CLOCK_MONOTONIC) >= deadline { handle(.tick) }
     upgrade.handle(.tick, self)
   }
@@ -147,7 +155,9 @@ final class MasterLoop {
       switch Int32(info.ssi_signo) {
       case SIGTERM, SIGINT: stop()
       case SIGUSR2: upgrade.handle(.requested(obstacle: upgradeObstacle), self)
-      case SIGHUP: handle(.signal(.reload))
+      case SIGHUP:
+        terminal?.hasReceivedHangUp = true
+        handle(.signal(.reload))
       case SIGUSR1: handle(.signal(.reopen))
       case SIGCHLD: reap()
       default: break  // The descriptor's mask lets nothing else through.

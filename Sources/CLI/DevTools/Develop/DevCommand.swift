@@ -70,6 +70,7 @@ public enum DevCommand {
       return refuse("cannot create a temporary folder: \(String(cString: strerror(errno))); set TMPDIR to a writable folder")
     }
     options.dataFolder = folder.path
+    options.startFolder = FileManager.default.currentDirectoryPath
     var adminPort: UInt16
     repeat { adminPort = LoopbackSocket.reservePort(on: "127.0.0.1") } while adminPort != 0 && options.willListen(on: adminPort)
     options.adminPort = adminPort
@@ -90,7 +91,7 @@ public enum DevCommand {
   private static func runMaster(_ options: DevOptions) -> Int32 {
     guard let encoded = try? JSONEncoder().encode(options) else { return refuse("the options are not valid text") }
     setenv(variable, String(decoding: encoded, as: UTF8.self), 1)
-    return Master.run(arguments: ["--development"])
+    return Master.run(arguments: ["--development"], stopsWithTerminal: true)
   }
 
   /// Runs the serving process with the options that `run` passed to it.

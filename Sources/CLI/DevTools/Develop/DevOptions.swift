@@ -38,6 +38,8 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
 
   // The command fills these in before it starts the serving process.
   public var dataFolder: String = ""
+  /// The absolute path of the folder in which the command was started.
+  var startFolder: String = ""
   var adminPort: UInt16 = 0
   /// The templates that are served together with `file`.
   var siblings: [String] = []

@@ -51,12 +51,19 @@ final class DevSession: DevelopmentSession {
 
   /// Reads the project, starts to watch its files, and returns the configuration that serves it.
   func configuration() throws(CompileFault) -> [UInt8] {
+    followStartFolder()
     let project = DevProject(options, reader: reader, adminToken: adminToken, earlier: self.project?.portOwners ?? [])
     watcher.watch(project.paths)
     guard project.faults.isEmpty else { throw CompileFault(faults: project.faults) }
     if let wanted = options.debugged { debugger.select(function: try name(ofDebugged: wanted)) }
     self.project = project
     return Array(project.configuration.literalConfigurationText.utf8)
+  }
+
+  /// The user may replace the project's folder, for example with a new clone. This process would stay in the old one.
+  private func followStartFolder() {
+    watcher.watch(name: options.startFolder)
+    _ = chdir(options.startFolder)
   }
 
   private func name(ofDebugged wanted: String) throws(CompileFault) -> String {

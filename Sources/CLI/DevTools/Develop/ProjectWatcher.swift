@@ -72,6 +72,9 @@ final class ProjectWatcher: Sendable {
     }
   }
 
+  /// Notices when this folder is removed or replaced, but not the edits in it.
+  func watch(name path: String) { add(BuildFiles.parent(path), name: BuildFiles.name(path)) }
+
   private func add(_ folder: String, name: String?) {
     state.withLock { state in
       let watch: Int32 = inotify_add_watch(descriptor, folder, ProjectWatcher.events)
