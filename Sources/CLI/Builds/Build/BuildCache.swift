@@ -20,6 +20,19 @@ struct BuildCache {
 
   func digest(_ key: [String]) -> String { String(SHA256Hasher().digest(key.joined(separator: "\0")).description.prefix(24)) }
 
+  /// Waits until no other process works on this path of the cache. Closing the descriptor releases the lock.
+  func lock(_ path: String, beforeWaiting: () -> Void = {}) throws(FunctionError) -> Int32 {
+    try BuildFiles.makeFolder(BuildFiles.parent(path))
+    let lock: Int32 = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+    guard lock >= 0 else {
+      throw FunctionError("cannot write to \(folder): \(String(cString: strerror(errno))); set XDG_CACHE_HOME to a writable folder")
+    }
+    if flock(lock, LOCK_EX | LOCK_NB) == 0 { return lock }
+    beforeWaiting()
+    while flock(lock, LOCK_EX) != 0 && errno == EINTR {}
+    return lock
+  }
+
   /// The folder of an entry. `fill` runs in an empty folder, unless it has succeeded for this key before.
   ///
   /// The folder is filled in place, because installed programs contain their own path.
@@ -27,13 +40,8 @@ struct BuildCache {
     let path: String = path(kind, key: key)
     var isComplete: Bool { BuildFiles.exists(path + ".complete") && BuildFiles.isFolder(path) }
     if isComplete { return path }
-    try BuildFiles.makeFolder(BuildFiles.parent(path))
-    let lock: Int32 = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-    guard lock >= 0 else {
-      throw FunctionError("cannot write to \(folder): \(String(cString: strerror(errno))); set XDG_CACHE_HOME to a writable folder")
-    }
+    let lock: Int32 = try lock(path)
     defer { close(lock) }
-    while flock(lock, LOCK_EX) != 0 && errno == EINTR {}
     if isComplete { return path }
     for stale in [path + ".complete", path] { BuildFiles.remove(stale) }
     defer { if !isComplete { BuildFiles.remove(path) } }

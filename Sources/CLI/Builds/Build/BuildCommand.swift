@@ -66,6 +66,9 @@ public struct BuildCommand {
       throw FunctionError("\(BuildFiles.shown(folder)) holds \(Shown.text(other)), which no build wrote; pass another folder with --output")
     }
     let context: BuildContext = BuildContext(root: ProjectBuilder.root(of: stack.recipes), sessionFolder: nil) { NodeCommands.complain($0) }
+    // Each build removes the parts that it does not use.
+    let lock: Int32 = try context.cache.lock(context.cache.path("outputs", key: [folder])) { context.progress(BuildContext.waitingMessage) }
+    defer { close(lock) }
     var manifest: BuildManifest = BuildManifest()
     context.allowsUnlocked = allowsUnlocked
     if let unknown = skipped.first(where: { id in !stack.recipes.contains { $0.logicalID == id } }) {

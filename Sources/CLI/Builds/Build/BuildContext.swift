@@ -7,6 +7,7 @@ public final class BuildContext {
   static let generatedNames: Set<String> = ["node_modules", "cdk.out", ".serverless"]
   /// Marks an input that is an environment variable.
   static let variablePrefix: String = "env:"
+  static let waitingMessage: String = "Waiting for another tidegate process that builds the same code"
 
   let cache: BuildCache = BuildCache()
   /// The absolute path of the project. Only its workspace or module is looked for above it.
@@ -153,6 +154,9 @@ public final class BuildContext {
         BuildFiles.fingerprint(path, skipping: skipped.union(BuildContext.generatedNames))
       }
     }
+    // A build removes the other folders of its slot, so it must not overlap with another one.
+    let lock: Int32 = try cache.lock(slot) { progress(BuildContext.waitingMessage) }
+    defer { close(lock) }
     let last: Record? = BuildFiles.text(slot + "/last.json").flatMap { try? JSONDecoder().decode(Record.self, from: Data($0.utf8)) }
     inputs.formUnion(known + (last?.inputs ?? []))
     // Fingerprints are taken before the build, so that an edit during the build leads to another one.
