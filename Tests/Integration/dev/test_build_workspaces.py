@@ -126,13 +126,19 @@ class Node(ProductionCase):
         environment = self.environment | {"YARN_NODE_LINKER": "node-modules"}
         done = subprocess.run([tool, "install"], cwd=root, env=environment, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertNotIn("node_modules has", self.build("api/template.yaml"))
+        write(root, {"api/bundled.yaml": template(Hello=built(function(CodeUri="."), "esbuild")), "words/.env": "KEY='private'"})
+        self.assertNotIn("node_modules has", self.build("api/bundled.yaml"))
+        # The node would prefer a node_modules folder in the function's source.
+        self.build("api/template.yaml")
+        copies = list((self.cache / "out").glob("*/template.yaml"))
+        self.assertEqual((len(copies), self.shipped(".env")), (int((root / "api/node_modules").exists()), []))
+        self.assertFalse(any((copy.parent / "node_modules").exists() for copy in copies))
         if tool != "yarnpkg":
             # The sibling gets the version that only `api` locks.
             file = next(each for each in (root / "words", root) if (each / "node_modules/left").exists()) / "node_modules/left/package.json"
             file.unlink()
             file.write_text('{"name": "left", "version": "2.0.0"}')
-            self.assertIn("node_modules has left 2.0.0", self.build("api/template.yaml"))
+            self.assertIn("node_modules has left 2.0.0", self.build("api/bundled.yaml", status=1))
         for folder in (".", "api", "words"):
             shutil.rmtree(root / folder / "node_modules", ignore_errors=True)
         self.npm.publish("left", "1.1.0")
@@ -282,6 +288,17 @@ class Node(ProductionCase):
                       "package.json": {"dependencies": {"left": "*"}}, "node_modules/left/package.json": {"version": "1.0.0"},
                       "package-lock.json": {"packages": {"node_modules/left": {"version": "2.0.0"}}}})
         self.assertIn("node_modules has left 1.0.0", self.build(status=1))
+
+    def test_indirect_packages_of_a_bundle_are_compared_unless_the_lock_cannot_list_them(self) -> None:
+        self.project({"template.yaml": template(Hello=built(function(CodeUri="api"), "esbuild")), "api/index.js": requiring("left"),
+                      "package.json": {"workspaces": ["api"]}, "api/package.json": {"dependencies": {"left": "catalog:"}},
+                      "node_modules/left/index.js": requiring("far"), "node_modules/left/node_modules/far/index.js": ""})
+        for locked, left, far, status in (("2.0.0", {}, "1.0.0", 1), ("2.0.0", {}, "v2.0.0+build", 0), ("file:far.tgz", {}, "1.0.0", 0),
+                                          ("2.0.0", {"bundleDependencies": ["far"]}, "1.0.0", 0)):
+            write(self.folder, {"pnpm-lock.yaml": f"packages:\n  left@1.0.0: {{}}\n  far@{locked}: {{}}\n",
+                                "node_modules/left/package.json": {"version": "1.0.0", **left},
+                                "node_modules/left/node_modules/far/package.json": {"version": far}})
+            self.assertEqual("node_modules has far 1.0.0" in self.build(status=status), status == 1)
 
     def test_typescript_stands_in_for_absent_output_of_tsc(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=function(CodeUri=".", Handler="api/dist/index.handler")),

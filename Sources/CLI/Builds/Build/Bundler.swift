@@ -149,7 +149,11 @@ struct Bundler {
       let parsed: JSONValue = try JSONValue.parse(
         Array((BuildFiles.text(report) ?? "").utf8), limits: JSONLimits(bytesMax: 64 << 20, valuesMax: 16 << 20))
       let base: String = URL(fileURLWithPath: source.path).resolvingSymlinksInPath().path
-      let sources: [String] = (parsed["inputs"]?.objectValue ?? []).map(\.name).filter { !$0.contains("node_modules/") }
+      let files: [String] = (parsed["inputs"]?.objectValue ?? []).map(\.name)
+      if context.isProduction {
+        try BundledPackages(source: base, context: context).check(files.map { BuildFiles.absolute($0, in: base) })
+      }
+      let sources: [String] = files.filter { !$0.contains("node_modules/") }
       return sources.map { BuildFiles.absolute($0, in: base) }.flatMap { [$0] + Bundler.preferredFiles(to: $0) }
     }
     return BuildProduct(folder: folder, handler: name + handler.export)

@@ -30,7 +30,7 @@ struct NodeInstaller {
     self.context = context
     manifests = (workspace?.manifests ?? [:]).merging(["": manifest]) { $1 }
     declarations = [manifest, manifest["pnpm"] ?? .null, manifest["workspaces"] ?? .null, pnpm ?? .null]
-    lock = NodeLock(in: root, declared: declared)
+    lock = NodeLock(in: root, declared: declared, members: workspace?.memberFolders ?? [])
     tool = lock?.tool ?? declared ?? (pnpm?.objectValue == nil ? .npm : .pnpm)
   }
 
@@ -38,7 +38,7 @@ struct NodeInstaller {
   func install(withDevelopment: Bool) throws -> String {
     if let warning = lock?.warning { context.noteAtOnce(warning) }
     let names: [String] = ["pnpm-workspace.yaml", ".pnpmfile.cjs", ".yarn/patches", ".yarn/plugins", ".yarn/releases"] + declaredPatches
-    let files: [String] = Set(names.map { BuildFiles.absolute($0, in: root) } + [lock?.path ?? ""])
+    let files: [String] = Set(names.map { BuildFiles.absolute($0, in: root) } + [lock?.path ?? ""] + (lock?.memberPaths ?? []))
       .filter { $0.hasPrefix(root + "/") && BuildFiles.exists($0) }.sorted()
     let inputs: [String] = files + settings + locals + patchFolders.values.sorted()
     context.inputs.formUnion(
@@ -141,7 +141,7 @@ struct NodeInstaller {
     }
     try run(program, as: tool, isFrozen: false)
     if !locals.isEmpty, let other = lock?.deviation(among: published, in: [target + "/node_modules"]) {
-      try depart("lacks \(other), which package.json needs; run `\(program) install`")
+      try depart("lacks \(Shown.text(other.name)) \(Shown.text(other.version)), which package.json needs; run `\(program) install`")
     }
   }
 

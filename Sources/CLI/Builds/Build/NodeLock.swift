@@ -46,18 +46,22 @@ struct NodeLock {
 
   let path: String
   let tool: NodeTool
+  /// pnpm writes one for each member of a workspace if `shared-workspace-lockfile` is off.
+  let memberPaths: [String]
   /// Set if the project may use another tool than this file's.
   private(set) var warning: String?
   /// Without white space. Only the package manager parses it.
   private let text: String
 
   /// - Parameter declared: decides between several lock files.
-  init?(in folder: String, declared: NodeTool?) {
+  /// - Parameter members: the absolute paths of the workspace's packages.
+  init?(in folder: String, declared: NodeTool?, members: [String]) {
     let present: [(name: String, tool: NodeTool)] = NodeLock.files.filter { BuildFiles.exists("\(folder)/\($0.name)") }
     let chosen = present.first { $0.tool == declared || $0.tool.isYarn && declared?.isYarn == true }
     guard let file = chosen ?? present.first else { return nil }
     path = "\(folder)/\(file.name)"
-    text = NodeLock.compact(BuildFiles.text(path) ?? "")
+    memberPaths = file.tool == .pnpm ? members.map { "\($0)/\(file.name)" }.filter(BuildFiles.exists) : []
+    text = NodeLock.compact(([path] + memberPaths).compactMap(BuildFiles.text).joined())
     tool = file.tool.isYarn && text.prefix(1_000).contains("__metadata:") ? .modernYarn : file.tool
     guard chosen == nil else { return }
     let start: String = "warning: \(BuildFiles.shown(path)) is followed"
@@ -84,22 +88,35 @@ struct NodeLock {
     mentions(tool == .classicYarn ? "\(package.name)@\(package.value.stringValue ?? "")" : package.name)
   }
 
-  /// The name and version of the first of these packages that is installed in another version than the locked one.
+  /// The first of these packages that is installed in another version than the locked one.
   /// - Parameter locked: gives a package's exact version. Without one, any version that the file mentions is accepted.
-  func deviation(among packages: [JSONMember], in modules: [String], locked: (JSONMember) -> String? = { _ in nil }) -> String? {
-    for package in packages where NodeLock.isRange(package.value) && !path.hasSuffix(".lockb") {
-      let name: String = package.name
-      guard let file = modules.map({ "\($0)/\(name)/package.json" }).first(where: BuildFiles.exists),
-        URL(fileURLWithPath: file).resolvingSymlinksInPath().path.contains("/node_modules/"),
-        let installed = try? BuildFiles.document(file), let version = installed["version"]?.stringValue
+  func deviation(among packages: [JSONMember], in modules: [String], locked: (JSONMember) -> String? = { _ in nil }) -> InstalledPackage? {
+    for package in packages {
+      guard let folder = modules.map({ "\($0)/\(package.name)" }).first(where: { BuildFiles.exists($0 + "/package.json") }),
+        URL(fileURLWithPath: folder).resolvingSymlinksInPath().path.contains("/node_modules/"),
+        let installed = InstalledPackage(package.name, in: folder)
       else { continue }
-      // An override may have put another package in its place.
-      let ownName: String = BuildFiles.name(installed["name"]?.stringValue ?? name)
-      let separators: [String] = ["-", "@", "@npm:", "/", #"":{"version":""#]
-      let isMentioned: Bool = separators.contains { mentions(BuildFiles.name(name) + $0 + version) || mentions(ownName + $0 + version) }
-      if !isMentioned || locked(package).map({ $0 != version }) == true { return "\(Shown.text(name)) \(Shown.text(version))" }
+      if !allows(installed) || locked(package).map({ $0 != installed.version }) == true { return installed }
     }
     return nil
+  }
+
+  /// Whether the file has this release for any importer. True if it cannot tell: for `bun.lockb`, or a package from a path or a URL.
+  func allows(_ package: InstalledPackage) -> Bool {
+    let names: Set<String> = Set([package.name, package.ownName].map(BuildFiles.name))
+    let separators: [String] = ["-", "@", "@npm:", "/", "version:", #"":{"version":""#, #"","version":""#]
+    if path.hasSuffix(".lockb") || names.contains(where: { name in separators.contains { mentions(name + $0 + package.version) } }) {
+      return true
+    }
+    let source: String = #"(@|":\{"version":")(?!npm:)(file:|([a-z+]+:)?(git@)?[\w.~-]*(/|\.tgz|\.com:))"#
+    let pattern: String = "(" + [package.name, package.ownName].map(NSRegularExpression.escapedPattern).joined(separator: "|") + ")"
+    return text.range(of: pattern + source, options: .regularExpression) != nil
+  }
+
+  func problem(with package: InstalledPackage) -> String {
+    let place: String = BuildFiles.exists(BuildFiles.parent(path) + "/.pnp.cjs") ? ".pnp.cjs" : "node_modules"
+    return "\(place) has \(Shown.text(package.name)) \(Shown.text(package.version)), but \(BuildFiles.shown(path)) locks another version; "
+      + "install the project again"
   }
 
   private static func compact(_ text: String) -> String { String(decoding: text.utf8.filter { $0 > 0x20 }, as: UTF8.self) }

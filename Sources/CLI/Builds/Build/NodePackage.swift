@@ -83,7 +83,10 @@ struct NodePackage {
     let installer: NodeInstaller = try context.once(["installer", root]) {
       try NodeInstaller(root: root, workspace: workspace, context: context)
     }
-    if let lock = installer.lock { try checkOwnPackages(wanted, in: workspace, against: lock, isCertain: withDevelopment) }
+    // A production build of a workspace's unbundled code leaves the project's packages out.
+    if let lock = installer.lock, !context.isProduction || withDevelopment || workspace == nil {
+      try checkOwnPackages(wanted, in: workspace, against: lock, isCertain: withDevelopment)
+    }
     defer { installer.locals.forEach(warnIfUnbuilt) }
     if isComplete, !context.isProduction || withDevelopment && workspace != nil { return own }
     let installed: String = try installer.install(withDevelopment: withDevelopment)
@@ -91,7 +94,7 @@ struct NodePackage {
     if context.isProduction, !withDevelopment, hasSurplus {
       return [try NodeDeployment(root: root, installed: installed).modules(of: self, context: context)]
     }
-    return try workspace?.modules(of: self, in: installed, context: context) ?? [installed + "/node_modules"]
+    return try workspace?.modules(of: self, in: installed, isBundled: withDevelopment, context: context) ?? [installed + "/node_modules"]
   }
 
   /// Node.js and esbuild prefer the project's own packages to those in the cache.
@@ -101,7 +104,7 @@ struct NodePackage {
     if let workspace {
       importers += workspace.siblings(of: self).map { (workspace.root + $0, workspace.manifests[$0]?[at: "dependencies"].members ?? []) }
     }
-    let deviations: [String] = importers.compactMap { importer in
+    let deviations: [InstalledPackage] = importers.compactMap { importer in
       lock.deviation(among: importer.packages, in: NodePackage.searchPath(from: importer.folder)) { package in
         // Parsing a large lock file would delay each edit under `dev`.
         guard context.isProduction, let workspace else { return nil }
@@ -110,7 +113,7 @@ struct NodePackage {
       }
     }
     guard let other = deviations.first else { return }
-    let problem: String = "node_modules has \(other), but \(BuildFiles.shown(lock.path)) locks another version; install the project again"
+    let problem: String = lock.problem(with: other)
     guard context.isProduction, !isCertain else { return try context.departFromLock(problem) }
     context.note("warning: \(problem), or copy it to the node without node_modules")
   }

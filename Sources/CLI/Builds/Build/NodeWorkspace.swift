@@ -40,6 +40,8 @@ struct NodeWorkspace {
     return ["", ".js", ".json", ".node", ".ts"].contains { BuildFiles.exists("\(folder)/\(main)\($0)") } ? nil : main
   }
 
+  var memberFolders: [String] { manifests.keys.sorted().map { root + $0 } }
+
   func contains(_ folder: String) -> Bool { folder == root || manifests[String(folder.dropFirst(root.count))] != .none }
 
   func linkSources(in target: String) throws {
@@ -66,10 +68,11 @@ struct NodeWorkspace {
   }
 
   /// The search path of a package. It ends with the source of the other packages that it needs, whose edits restart a function.
-  func modules(of package: NodePackage, in target: String, context: BuildContext) throws -> [String] {
+  func modules(of package: NodePackage, in target: String, isBundled: Bool, context: BuildContext) throws -> [String] {
     let used: [String] = siblings(of: package)
     let folders: [String] = ([String(package.folder.dropFirst(root.count)), ""] + used).map { target + $0 + "/node_modules" }
-    for folder in used {
+    // With Plug'n'Play, esbuild finds the right versions by itself.
+    for folder in used where !BuildFiles.exists(root + "/.pnp.cjs") || !isBundled {
       for name in (manifests[folder]?["dependencies"]?.objectValue ?? []).map(\.name) {
         func found(in folders: [String]) -> String? { folders.lazy.compactMap { BuildFiles.text("\($0)/\(name)/package.json") }.first }
         guard found(in: folders) != found(in: [target + folder + "/node_modules", folders[1]]) else { continue }
