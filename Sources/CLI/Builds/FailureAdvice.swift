@@ -7,6 +7,7 @@ public enum FailureAdvice {
   private typealias Rule = (pattern: NSRegularExpression, step: String)
 
   static let source: String = String(cString: tg_program_advice)
+  static let fullDisk: String = "No space left on device"
   private static let charactersMax: Int = 700
   private static let rules: [Rule] = parse(source)
   private static let specificRules: [Rule] = parse(source.components(separatedBy: "\n# Kinds")[0])
@@ -34,8 +35,13 @@ public enum FailureAdvice {
     return nil
   }
 
+  static func text(forFullDisk error: String) -> String? {
+    error.contains(fullDisk) ? "free space for \(BuildCache().folder) and \(NSTemporaryDirectory()), and start again" : nil
+  }
+
   /// The step to add to a build's error. A tool's own output has none.
   static func text(forBuild error: String) -> String? {
+    if let step = text(forFullDisk: error) { return error.hasSuffix(step) ? nil : step }
     // Maven Central has the plug-in `dependency`, and in quiet mode Maven does not say why it was not found.
     if ["No plugin found for prefix 'dependency'", "Could not transfer "].contains(where: error.contains) {
       return "Maven's repository may be out of reach; check the network and any mirror or proxy in ~/.m2/settings.xml, and start again"

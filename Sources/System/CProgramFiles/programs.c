@@ -200,6 +200,10 @@ const unsigned char *const tg_program_aws_settings = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/settings.py"
   , 0};
 
+const unsigned char *const tg_program_aws_storage = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/storage.py"
+  , 0};
+
 const unsigned char *const tg_program_aws_certificates = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/certificates.py"
   , 0};

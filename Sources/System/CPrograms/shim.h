@@ -53,6 +53,7 @@ extern const unsigned char *_Nonnull const tg_program_redirect_python_hook;
 extern const unsigned char *_Nonnull const tg_program_redirect_node_hook;
 extern const unsigned char *_Nonnull const tg_program_aws_server;
 extern const unsigned char *_Nonnull const tg_program_aws_settings;
+extern const unsigned char *_Nonnull const tg_program_aws_storage;
 extern const unsigned char *_Nonnull const tg_program_aws_certificates;
 extern const unsigned char *_Nonnull const tg_program_aws_contents;
 extern const unsigned char *_Nonnull const tg_program_aws_corrections;

@@ -1,4 +1,4 @@
-"""`dev` and `build` cope with a closed terminal, a replaced folder, and another process that builds the same code."""
+"""`dev` and `build` cope with a closed terminal, a replaced folder, failing storage, and another process that builds the same code."""
 import concurrent.futures
 import os
 import pty
@@ -8,8 +8,9 @@ import subprocess
 
 from support.harness import DEADLINE, Process, binary, free_port, wait_until
 from support.registries import BuildCase
-from support.serverless import command, function, get, returning, template, write
-from test_build import built
+from support.serverless import Dev, Project, command, function, get, returning, template, write
+from test_build import built, python
+from test_dev_resources import IDS, TABLE, Case, project
 
 HELLO: dict[str, object] = {"template.yaml": template(Hello=function()), "src/index.js": returning("old")}
 
@@ -40,6 +41,30 @@ class Interruptions(BuildCase):
         dev.get("/hello")
         write(self.folder, HELLO | {"src/index.js": returning("restored")})
         self.assert_body(dev, "restored")
+        write(self.folder, {"template.yaml": template(Hello=function(CodeUri="a/b/src")), "a/b/src/index.js": returning("deep")})
+        self.assert_body(dev, "deep")
+        (self.folder / "a").rename(self.cache / "a")
+        write(self.folder, {"a/b/src/index.js": returning("replaced")})
+        self.assert_body(dev, "replaced")
+
+    def test_the_temporary_folder_of_a_killed_command_is_removed_and_that_of_a_running_one_stays(self) -> None:
+        self.environment["TMPDIR"] = str(self.cache)
+        Dev(self.project(HELLO), environment=self.environment).__enter__().process.kill()
+        abandoned = set(self.cache.glob("tidegate-*"))
+        with Dev(self.folder, environment=self.environment):
+            running = set(self.cache.glob("tidegate-*")) - abandoned
+            for folder in abandoned | running:
+                os.utime(folder, (0, 0))
+            command("invoke", "Hello", folder=self.folder, environment=self.environment)
+            self.assertEqual((len(abandoned), len(running), set(self.cache.glob("tidegate-*"))), (1, 1, running))
+
+    def test_a_failed_download_or_a_full_disk_does_not_loosen_a_pin(self) -> None:
+        self.use_offline_uv()
+        for error, step in (("Max retries exceeded with url: /top-1.0.whl", "a download failed"), ("No space left on device", "free space")):
+            self.add_program("uv", f"echo 'Collecting top==1.0'; echo 'ERROR: {error}'; exit 1")
+            self.project({"template.yaml": template(Hello=python()), "src/index.py": "handler = max", "src/requirements.txt": "top==1.0"})
+            output = command("invoke", "Hello", folder=self.folder, environment=self.environment).stderr
+            self.assertEqual((step in output, "trying again" in output), (True, False), output)
 
     def test_a_second_build_of_the_same_code_waits_for_the_first(self) -> None:
         started, released = self.cache / "started", self.cache / "released"
@@ -57,3 +82,25 @@ class Interruptions(BuildCase):
                 released.touch()
         self.assertIn('"old"', first.result().stdout)
         self.assertEqual((second.wait(), '"old"' in second.output, "$ make" in second.output), (0, True, False), second.output)
+
+
+class Storage(Case):
+    def test_an_unreadable_data_file_is_set_aside_and_a_failed_save_is_reported(self) -> None:
+        state = self.enterContext(Project({}))
+        self.folder = self.enterContext(Project(project(Table=TABLE)))
+        with self.start(XDG_STATE_HOME=str(state)):
+            self.probe("table().put_item(Item={'id': 'precious'})")
+        file = next(state.rglob("dynamodb.json"))
+        damaged = file.read_bytes()[:-5]
+        file.write_bytes(damaged)
+        with self.start(XDG_STATE_HOME=str(state)) as dev:
+            self.assertEqual(self.probe(IDS), [])
+            dev.wait_for("cannot load its data of dynamodb")
+            # MiniStack writes this file first.
+            file.with_suffix(".json.tmp").mkdir(exist_ok=True)
+        self.assertEqual([each.read_bytes() for each in state.rglob("*.unreadable-*")], [damaged])
+        self.assertIn("Is a directory; its latest changes are lost", dev.process.output)
+
+    def test_a_route_names_the_server_that_did_not_start(self) -> None:
+        self.serve(project(Table=TABLE), TIDEGATE_MINISTACK_PYTHON="/bin/false")
+        self.assertIn("Table needs the local AWS server", self.probe("1", 501))

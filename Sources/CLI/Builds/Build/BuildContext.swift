@@ -102,7 +102,7 @@ public final class BuildContext {
     if let message = failure.flatMap(BuildFiles.text) { throw FunctionError(message) }
     do { return try step() } catch {
       let message: String = "\(prefix)\(error)"
-      if let failure { try? BuildFiles.write(message, to: failure) }
+      if let failure, !message.contains(FailureAdvice.fullDisk) { try? BuildFiles.write(message, to: failure) }
       throw FunctionError(message)
     }
   }

@@ -10,7 +10,8 @@ struct InstallationFailure {
   private static let unpublishedSign: String = " was not found in the package registry"
   /// What pip and uv print if an index is unreachable or refuses the user. No other list would do better.
   private static let networkErrors: [String] = [
-    "Retrying (", "Could not fetch", "Failed to fetch", "error sending request", "HTTP error", refusal,
+    "Retrying (", "Could not fetch", "Failed to fetch", "error sending request", "HTTP error", refusal, "Max retries exceeded",
+    "Read timed out", "Connection broken",
   ]
   private static let refusal: String = "401 Unauthorized"
   /// What a package's build prints if the machine lacks a compiler or a library's development files.
@@ -35,6 +36,7 @@ struct InstallationFailure {
   var step: String {
     let login: String =
       "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD, and restart"
+    if let step = FailureAdvice.text(forFullDisk: text) { return step }
     if text.contains(InstallationFailure.refusal) { return login }
     if text.contains(InstallationFailure.projectIndexNote) {
       return "check that it can be reached, or set PIP_INDEX_URL to another (https://pypi.org/simple only if no package is private)"
@@ -76,7 +78,8 @@ struct InstallationFailure {
 
   /// What to append to the installer's error: the line of its output that names the package at fault.
   static func suffix(for output: [String]) -> String {
-    guard !output.contains(where: { line in networkErrors.contains { line.contains($0) } }) else { return "" }
+    let outsideCauses: [String] = networkErrors + [FailureAdvice.fullDisk]
+    guard !output.contains(where: { line in outsideCauses.contains { line.contains($0) } }) else { return "" }
     // uv underlines what it cannot parse.
     if output.contains(where: { $0.contains("Couldn't parse requirement") }), let marks = output.lastIndex(where: { $0.hasSuffix("^") }) {
       return causeLabel + invalidLabel + output[max(marks - 1, 0)].trimmingCharacters(in: .whitespaces).prefix(200)

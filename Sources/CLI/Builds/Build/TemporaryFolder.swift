@@ -1,15 +1,42 @@
 // A folder for files that are needed only while a command runs.
 import Foundation
 
-/// A private folder that is deleted with this object.
+/// A private folder that is deleted with this object. If a signal ends the process first, a later command deletes it.
 public final class TemporaryFolder {
-  public let path: String
+  /// Part of the name of each folder whose owner holds a lock on it.
+  private static let marker: String = ".locked-"
+  /// A new folder is not locked at once, and the child of a killed process may still write to one.
+  private static let abandonedSecondsMin: Int = 60
+  private static let sweep: Void = removeAbandoned()
 
+  public let path: String
+  private let lock: Int32
+
+  /// - Parameter prefix: starts with `tidegate-`.
   public init?(prefix: String) {
-    var name: [CChar] = Array((NSTemporaryDirectory() + prefix + "-XXXXXX").utf8CString)
+    TemporaryFolder.sweep
+    var name: [CChar] = Array((NSTemporaryDirectory() + prefix + TemporaryFolder.marker + "XXXXXX").utf8CString)
     guard mkdtemp(&name) != nil else { return nil }
     path = String(decoding: name.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    flock(lock, LOCK_EX | LOCK_NB)
   }
 
-  deinit { try? FileManager.default.removeItem(atPath: path) }
+  deinit {
+    BuildFiles.remove(path)
+    close(lock)
+  }
+
+  private static func removeAbandoned() {
+    for name in BuildFiles.names(in: NSTemporaryDirectory()) where name.hasPrefix("tidegate-") && name.contains(marker) {
+      let path: String = NSTemporaryDirectory() + name
+      let descriptor: Int32 = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+      guard descriptor >= 0 else { continue }
+      defer { close(descriptor) }
+      var status: stat = stat()
+      guard fstat(descriptor, &status) == 0, status.st_uid == geteuid() else { continue }
+      let isOld: Bool = time(nil) - status.st_mtim.tv_sec >= abandonedSecondsMin
+      if isOld, flock(descriptor, LOCK_EX | LOCK_NB) == 0 { BuildFiles.remove(path) }
+    }
+  }
 }

@@ -60,7 +60,8 @@ public final class LocalServer: Sendable {
 
   private static func warn(of error: any Error, _ report: (String) -> Void) -> String {
     let reason: String = "cannot start the local AWS server: \(error)"
-    report("warning: \(reason); calls to AWS services fail; to use a server that you run yourself, set AWS_ENDPOINT_URL")
+    let step: String = FailureAdvice.text(forFullDisk: reason) ?? "to use a server that you run yourself, set AWS_ENDPOINT_URL"
+    report("warning: \(reason); calls to AWS services fail; \(step)")
     return reason
   }
 

@@ -14,6 +14,7 @@ enum ServerProgram {
     "extensions.py": String(cString: tg_program_aws_extensions),
     "resources.py": String(cString: tg_program_aws_resources),
     "schedules.py": String(cString: tg_program_aws_schedules),
+    "storage.py": String(cString: tg_program_aws_storage),
     "table_definitions.py": String(cString: tg_program_aws_table_definitions),
     "tables.py": String(cString: tg_program_aws_tables),
     "users.py": String(cString: tg_program_aws_users),

@@ -72,6 +72,7 @@ struct DevProject {
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
       var seen: Set<String> = Set(notices)
       notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices).filter { seen.insert($0).inserted }
+      if reader.aws?.server.hasFailed == true { noteAbsentResources(reader) }
       let stacks: [Served] = reader.stacks.compactMap {
         stack($0, isMain: $0.settings.template == file && !reader.stacks.contains(where: \.isServed))
       }
@@ -104,6 +105,14 @@ struct DevProject {
         configuration[at: "api_keys"] = ["dev": ["value": .string(options.apiKey(named: "dev")), "plans": ["dev"]]]
       }
     } catch { faults.append("\(error)") }
+  }
+
+  /// No value can replace a resource that the local server should have created.
+  private mutating func noteAbsentResources(_ reader: ProjectStacks) {
+    let absent: Set<String> = Set(reader.outcomes.filter(\.attributes.isEmpty).map(\.resource.logicalID))
+    for name in reader.stacks.flatMap(\.missingNames) where absent.contains(String(name.prefix { $0 != "." })) {
+      mistakes[name] = "\(Shown.text(name)) needs the local AWS server, which did not start; follow the warning about that, and restart"
+    }
   }
 
   private static func needsKey(_ definition: APIDefinition?) -> Bool {

@@ -46,7 +46,7 @@ final class DevSession: DevelopmentSession {
     self.options = options
     self.output = output
     self.debugger = debugger
-    watcher = ProjectWatcher(reload: reload)
+    watcher = ProjectWatcher(top: BuildFiles.repository(of: options.startFolder) ?? options.startFolder, reload: reload)
   }
 
   /// Reads the project, starts to watch its files, and returns the configuration that serves it.
@@ -62,7 +62,7 @@ final class DevSession: DevelopmentSession {
 
   /// The user may replace the project's folder, for example with a new clone. This process would stay in the old one.
   private func followStartFolder() {
-    watcher.watch(name: options.startFolder)
+    watcher.watchReplacement(of: options.startFolder)
     _ = chdir(options.startFolder)
   }
 

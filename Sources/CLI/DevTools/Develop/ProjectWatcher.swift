@@ -41,11 +41,14 @@ final class ProjectWatcher: Sendable {
   private let outputNames: [String] = [1, 2].map { "/proc/self/fd/\($0)" }.filter(BuildFiles.isFile).compactMap {
     (try? FileManager.default.destinationOfSymbolicLink(atPath: $0)).map(BuildFiles.name)
   }
+  private let top: String
   private let state = Locked(State())
   private let reload: @Sendable () -> Void
 
+  /// - Parameter top: the outermost folder whose replacement is noticed.
   /// - Parameter reload: asks the main thread to call `beginReload`, read the files, and call `endReload`.
-  init(reload: @escaping @Sendable () -> Void) {
+  init(top: String, reload: @escaping @Sendable () -> Void) {
+    self.top = top
     self.reload = reload
     guard descriptor >= 0 else { return }
     Thread.detachNewThread { [self] in
@@ -65,6 +68,7 @@ final class ProjectWatcher: Sendable {
       for var entry in Set([url, url.resolvingSymlinksInPath()]) {
         while entry.path != "/" && !FunctionPackager.isFolder(entry.deletingLastPathComponent().path) { entry.deleteLastPathComponent() }
         add(entry.deletingLastPathComponent().path, name: BuildFiles.isListing(entry.path) ? nil : entry.lastPathComponent)
+        watchReplacement(of: entry.deletingLastPathComponent().path)
       }
       guard FunctionPackager.isFolder(path), let tree = try? WorkingTree(path) else { continue }
       for folder in tree.folders { add(folder, name: nil) }
@@ -72,14 +76,17 @@ final class ProjectWatcher: Sendable {
     }
   }
 
-  /// Notices when this folder is removed or replaced, but not the edits in it.
-  func watch(name path: String) { add(BuildFiles.parent(path), name: BuildFiles.name(path)) }
+  /// Notices when this folder or one above it is removed or replaced, but not the edits in them.
+  func watchReplacement(of folder: String) {
+    guard (folder + "/").hasPrefix(top + "/") else { return }
+    for path in BuildFiles.folders(from: folder, upTo: top) { add(BuildFiles.parent(path), name: BuildFiles.name(path), isNeeded: false) }
+  }
 
-  private func add(_ folder: String, name: String?) {
+  private func add(_ folder: String, name: String?, isNeeded: Bool = true) {
     state.withLock { state in
       let watch: Int32 = inotify_add_watch(descriptor, folder, ProjectWatcher.events)
       guard watch >= 0 else {
-        state.isIncomplete = state.isIncomplete || errno != ENOENT
+        state.isIncomplete = state.isIncomplete || isNeeded && errno != ENOENT
         return
       }
       let known: Set<String>? = state.filters[watch] ?? .some([])

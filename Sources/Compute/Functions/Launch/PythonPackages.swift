@@ -142,8 +142,9 @@ final class PythonPackages: Sendable {
     let flags: [String] = ["--quiet", "--no-input", "--disable-pip-version-check", "--only-binary", ":all:", "--retries", "2"]
     let requirement: String = PythonPackages.requirements[package] ?? package
     do { try run([installer, "-m", "pip", "install"] + flags + ["--target", "\(work)/packages", requirement]) } catch {
+      let step: String = "\(error)".contains("No space left") ? "free space for \(toolsFolder)" : "give the node access to PyPI"
       throw FunctionError(
-        "pip could not install \(package) for \(python.executable) (\(error)); give the node access to PyPI, "
+        "pip could not install \(package) for \(python.executable) (\(error)); \(step), "
           + "or put a Python that has \(package == "debugpy" ? "debugpy, " : "")awslambdaric and boto3 first on PATH")
     }
     guard move("\(work)/packages", to: folder) else {

@@ -2,7 +2,6 @@
 import asyncio
 import contextvars
 import json
-import logging
 import os
 import re
 import shlex
@@ -24,10 +23,10 @@ sys.modules["docker"] = None  # type: ignore[assignment]
 
 import corrections  # noqa: E402, F401
 import schedules  # noqa: E402
+import storage  # noqa: E402
 import tables  # noqa: E402
 import workflows  # noqa: E402, F401
 from ministack import app  # noqa: E402
-from ministack.core import persistence  # noqa: E402
 from ministack.services import cognito, lambda_svc, s3, secretsmanager, ses, sqs  # noqa: E402
 
 SAVE_SECONDS: int = 5
@@ -57,12 +56,6 @@ POOL_TRIGGERS: dict[str, list[str]] = {
         "_initiate_auth", "_admin_initiate_auth", "_respond_to_auth_challenge", "_admin_respond_to_auth_challenge"]}
 TRACE: contextvars.ContextVar[str] = contextvars.ContextVar("trace", default="")
 is_changed: bool = False
-
-
-class StorageErrors(logging.Handler):
-    def emit(self, record: logging.LogRecord) -> None:
-        if "persist" in record.getMessage().lower():
-            warn(f"the local AWS server cannot save or load its data: {record.getMessage()}")
 
 
 def invoke(function: dict[str, Any], event: object) -> dict[str, Any]:
@@ -188,7 +181,6 @@ async def fire_schedules() -> None:
 
 
 def start(loop: asyncio.AbstractEventLoop) -> None:
-    logging.getLogger().addHandler(StorageErrors())
     app._MAIN_LOOP = loop
     # Code often names the region that its author deployed to, and must find the resources all the same.
     app.extract_region = lambda *_: SETTINGS["region"]
@@ -209,7 +201,7 @@ def start(loop: asyncio.AbstractEventLoop) -> None:
     accept_any_sender()
     create_buckets_at_first_write()
     tables.infer_from_code()
-    app._load_persisted_state()
+    storage.load()
     asyncio.run_coroutine_threadsafe(fire_schedules(), loop)
 
     def save_regularly() -> None:
@@ -221,10 +213,9 @@ def start(loop: asyncio.AbstractEventLoop) -> None:
     save_regularly()
 
 
-def save() -> None:
+def save(is_last: bool = False) -> None:
     global is_changed
-    is_changed = False
-    persistence.save_all(app._build_persistence_save_dict())
+    is_changed = not storage.save(is_last)
 
 
 def absent_resource(host: str, path: str, target: bytes, request: bytes, response: bytes) -> tuple[str, str]:

@@ -165,7 +165,7 @@ async def main() -> None:
 
     def stop() -> None:
         if not SETTINGS["upstream"]:
-            emulator.save()
+            emulator.save(is_last=True)
         os._exit(0)
 
     loop = asyncio.get_running_loop()
