@@ -103,4 +103,4 @@ class Storage(Case):
 
     def test_a_route_names_the_server_that_did_not_start(self) -> None:
         self.serve(project(Table=TABLE), TIDEGATE_MINISTACK_PYTHON="/bin/false")
-        self.assertIn("Table needs the local AWS server", self.probe("1", 501))
+        self.assertRegex(self.dev.process.output, "501: .*Table is not created: the local AWS server did not start")

@@ -109,9 +109,11 @@ struct DevProject {
 
   /// No value can replace a resource that the local server should have created.
   private mutating func noteAbsentResources(_ reader: ProjectStacks) {
-    let absent: Set<String> = Set(reader.outcomes.filter(\.attributes.isEmpty).map(\.resource.logicalID))
-    for name in reader.stacks.flatMap(\.missingNames) where absent.contains(String(name.prefix { $0 != "." })) {
-      mistakes[name] = "\(Shown.text(name)) needs the local AWS server, which did not start; follow the warning about that, and restart"
+    let needed: Set<Substring> = Set(reader.stacks.flatMap(\.missingNames).map { name in name.prefix { $0 != "." } })
+    for resource in reader.outcomes.filter(\.attributes.isEmpty).map(\.resource) where needed.contains(resource.logicalID[...]) {
+      notices.append(
+        "warning: the \(resource.label) \(Shown.text(resource.logicalID)) is not created: "
+          + "the local AWS server did not start; follow the warning about that, and restart")
     }
   }
 
