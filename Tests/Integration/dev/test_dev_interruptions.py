@@ -60,7 +60,7 @@ class Interruptions(BuildCase):
 
     def test_a_failed_download_or_a_full_disk_does_not_loosen_a_pin(self) -> None:
         self.use_offline_uv()
-        for error, step in (("Max retries exceeded with url: /top-1.0.whl", "a download failed"), ("No space left on device", "free space")):
+        for error, step in (("Max retries exceeded with url: /top", "a download failed"), ("No space left on device", "free space")):
             self.add_program("uv", f"echo 'Collecting top==1.0'; echo 'ERROR: {error}'; exit 1")
             self.project({"template.yaml": template(Hello=python()), "src/index.py": "handler = max", "src/requirements.txt": "top==1.0"})
             output = command("invoke", "Hello", folder=self.folder, environment=self.environment).stderr
