@@ -128,11 +128,11 @@ class Node(ProductionCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         write(root, {"api/bundled.yaml": template(Hello=built(function(CodeUri="."), "esbuild")), "words/.env": "KEY='private'"})
         self.assertNotIn("node_modules has", self.build("api/bundled.yaml"))
-        # The node would prefer a node_modules folder in the function's source.
+        # A node would prefer the packages that are linked into the function's source.
         self.build("api/template.yaml")
         copies = list((self.cache / "out").glob("*/template.yaml"))
-        self.assertEqual((len(copies), self.shipped(".env")), (int((root / "api/node_modules").exists()), []))
-        self.assertFalse(any((copy.parent / "node_modules").exists() for copy in copies))
+        self.assertEqual((len(copies), self.shipped(".env")), (int((root / "api/node_modules/words").is_symlink()), []))
+        self.assertFalse(any((copy.parent / "node_modules/words").exists() for copy in copies))
         if tool != "yarnpkg":
             # The sibling gets the version that only `api` locks.
             file = next(each for each in (root / "words", root) if (each / "node_modules/left").exists()) / "node_modules/left/package.json"
@@ -293,9 +293,10 @@ class Node(ProductionCase):
         self.project({"template.yaml": template(Hello=built(function(CodeUri="api"), "esbuild")), "api/index.js": requiring("left"),
                       "package.json": {"workspaces": ["api"]}, "api/package.json": {"dependencies": {"left": "catalog:"}},
                       "node_modules/left/index.js": requiring("far"), "node_modules/left/node_modules/far/index.js": ""})
-        for locked, left, far, status in (("2.0.0", {}, "1.0.0", 1), ("2.0.0", {}, "v2.0.0+build", 0), ("file:far.tgz", {}, "1.0.0", 0),
-                                          ("2.0.0", {"bundleDependencies": ["far"]}, "1.0.0", 0)):
-            write(self.folder, {"pnpm-lock.yaml": f"packages:\n  left@1.0.0: {{}}\n  far@{locked}: {{}}\n",
+        for locked, left, far, status in (("far@2.0.0", {}, "1.0.0", 1), ("far@2.0.0", {}, "v2.0.0+build", 0),
+                                          ("far@file:far.tgz", {}, "1.0.0", 0), ("afar@2.0.0", {}, "1.0.0", 0),
+                                          ("far@2.0.0", {"bundleDependencies": ["far"]}, "1.0.0", 0)):
+            write(self.folder, {"pnpm-lock.yaml": f"packages:\n  left@1.0.0: {{}}\n  {locked}: {{}}\n",
                                 "node_modules/left/package.json": {"version": "1.0.0", **left},
                                 "node_modules/left/node_modules/far/package.json": {"version": far}})
             self.assertEqual("node_modules has far 1.0.0" in self.build(status=status), status == 1)

@@ -251,9 +251,13 @@ class Packaging(BuildCase):
                              "import os; raise ValueError(os.environ['KIND'])": "failed: ValueError: sample;",
                              "import os; raise ValueError(os.getenv('KIND', 'own'))": "failed: ValueError: own;",
                              r"exit('Bad environment variables:\n- A_B (absent)\n- C_D')": "- A_B (absent) - C_D; pass each with --env",
+                             "raise RuntimeError('AWS_REGION environment variable is reserved')": "remove AWS_REGION from the function's",
+                             "raise ValueError('no email')\nget_context('email')\nget_context('domain')":
+                                 "Trying again with --value context:email=dev@example.com\n",
                              "exit(3)": "correct what the tool reports above"}.items():
             write(folder, {"app.py": code, ".env.example": "KIND='sample'"})
-            self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
+            done = command("dev", folder=folder, environment=self.environment)
+            self.assertIn(advice, done.stdout + done.stderr)
         write(folder, {"app.py": "import os; raise ValueError(os.environ['KIND'])"})
         self.assertIn("failed: KeyError", command("dev", "--listen", "0.0.0.0:3000", folder=folder, environment=self.environment).stderr)
 

@@ -51,6 +51,12 @@ exports.handler = async (event) => { await cases[event.rawQueryString](); return
 
 
 class Hints(BuildCase):
+    def test_an_unexplained_error_lists_the_unset_variables(self) -> None:
+        code = "import os, wave\nNAME = os.getenv('DB_NAME')\ndef handler(*_): wave.open('a', 'x')"
+        self.project({"src/index.py": code, "template.yaml": template(Hello=python())})
+        done = command("invoke", "Hello", folder=self.folder, environment=self.environment)
+        self.assertIn("variables that are not set: DB_NAME", done.stderr)
+
     def test_errors_that_the_code_catches_are_named_with_their_line(self) -> None:
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))

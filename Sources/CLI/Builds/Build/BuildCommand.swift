@@ -105,8 +105,12 @@ public struct BuildCommand {
   }
 
   private static func isOwn(_ name: String) -> Bool {
-    [".gitignore", BuildManifest.fileName, TemplateFile.evaluatedName].contains(name)
-      || name.hasPrefix(partPrefix) && name.prefix { $0 != "." }.count == 29
+    [".gitignore", BuildManifest.fileName, TemplateFile.evaluatedName].contains(name) || isPart(name)
+  }
+
+  static func isPart(_ name: String) -> Bool {
+    let digest: Substring = name.dropFirst(partPrefix.count).prefix { $0 != "." }
+    return name.hasPrefix(partPrefix) && digest.count == 24 && digest.allSatisfy(\.isHexDigit)
   }
 
   /// Copies a function's folders out of the cache. Each folder of packages becomes a layer, so that functions share it.

@@ -113,17 +113,21 @@ public enum BuildFiles {
   static func copySource(
     _ folder: String, to target: String, skipping skipped: Set<String> = [], packagesLinks: Bool = false
   ) throws(FunctionError) {
-    try makeFolder(target)
     try attempt("copy \(shown(folder))") {
-      for entry in try list(folder, skipping: skipped, packagesLinks: packagesLinks).entries {
-        let (from, to): (String, String) = ("\(folder)/\(entry.path)", "\(target)/\(entry.path)")
-        switch entry.kind {
-        case .folder: try makeFolder(to)
-        case .file: try copy(packagesLinks ? URL(fileURLWithPath: from).resolvingSymlinksInPath().path : from, to: to)
-        case .link(let text):
-          let original: String = absolute(text, in: parent(from))
-          try link(to, to: packagesLinks || original.hasPrefix(folder + "/") ? text : original)
-        }
+      try copy(try list(folder, skipping: skipped, packagesLinks: packagesLinks), to: target, packagesLinks: packagesLinks)
+    }
+  }
+
+  static func copy(_ listing: CodeFolder, to target: String, packagesLinks: Bool) throws(FunctionError) {
+    try makeFolder(target)
+    for entry in listing.entries {
+      let (from, to): (String, String) = ("\(listing.root)/\(entry.path)", "\(target)/\(entry.path)")
+      switch entry.kind {
+      case .folder: try makeFolder(to)
+      case .file: try copy(packagesLinks ? URL(fileURLWithPath: from).resolvingSymlinksInPath().path : from, to: to)
+      case .link(let text):
+        let original: String = absolute(text, in: parent(from))
+        try link(to, to: packagesLinks || original.hasPrefix(listing.root + "/") ? text : original)
       }
     }
   }

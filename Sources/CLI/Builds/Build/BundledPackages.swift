@@ -17,11 +17,13 @@ struct BundledPackages {
     for folder in folders.sorted() where !BuildFiles.isGenerated(folder) && !isShippedByAnother(folder) {
       let parts: [String] = folder.components(separatedBy: BundledPackages.separator)
       let name: String = parts[parts.count - 1]
-      guard let package = InstalledPackage(name, in: folder) ?? InstalledPackage(name, inYarnArchive: folder) else { continue }
-      // A local package may have a lock file of its own.
-      let locks: [NodeLock] = [parts[0], source].flatMap(BuildFiles.ancestors).flatMap(locks(in:))
-      guard let nearest = locks.first, !locks.contains(where: { $0.allows(package) }) else { continue }
-      return try context.departFromLock(nearest.problem(with: package))
+      let archived: InstalledPackage? = InstalledPackage(name, inYarnArchive: folder)
+      let plugAndPlayRoot: String? = BuildFiles.ancestors(of: source).first { BuildFiles.exists($0 + "/.pnp.cjs") }
+      guard let package = archived ?? InstalledPackage(name, in: folder), let owner = archived == nil ? parts[0] : plugAndPlayRoot
+      else { continue }
+      let locks: [NodeLock] = BuildFiles.ancestors(of: owner).flatMap { self.locks(in: $0, covering: owner) }
+      guard !locks.contains(where: { $0.allows(package) }), let lock = locks.first(where: { $0.lists(name) }) else { continue }
+      return try context.departFromLock(lock.problem(with: package))
     }
   }
 
@@ -41,16 +43,14 @@ struct BundledPackages {
     return bundled == true || bundled?.arrayValue?.isEmpty == false || isShippedByAnother(outer)
   }
 
-  private func locks(in folder: String) -> [NodeLock] {
-    context.once(["locks", folder]) {
-      let manifest: JSONValue? = try? BuildFiles.document(folder + "/package.json")
-      return NodeLock(in: folder, declared: NodeTool(field: manifest?["packageManager"]?.stringValue ?? ""), members: members(of: folder))
-        .map { [$0] } ?? []
+  /// The folder's lock file, if it applies to the `node_modules` of `owner`.
+  private func locks(in folder: String, covering owner: String) -> [NodeLock] {
+    guard NodeLock.files.contains(where: { BuildFiles.exists("\(folder)/\($0.name)") }) else { return [] }
+    let workspace: NodeWorkspace? = try? context.once(["workspace", folder]) { try NodeWorkspace(root: folder) }
+    guard folder == owner || workspace?.contains(owner) == true && workspace?.isLinkedByLerna == false else { return [] }
+    return context.once(["locks", folder]) {
+      let field: String = (try? BuildFiles.document(folder + "/package.json"))?["packageManager"]?.stringValue ?? ""
+      return NodeLock(in: folder, declared: NodeTool(field: field), members: workspace?.memberFolders ?? []).map { [$0] } ?? []
     }
-  }
-
-  private func members(of folder: String) -> [String] {
-    guard BuildFiles.exists(folder + "/pnpm-workspace.yaml") else { return [] }
-    return (try? context.once(["workspace", folder]) { try NodeWorkspace(root: folder) })?.memberFolders ?? []
   }
 }

@@ -29,7 +29,10 @@ struct NodeBuilder {
       let module: String = BuildFiles.absolute(handler.module, in: source.path)
       let modules: [String] = try packages(in: folders(above: module, of: source))
       if context.isProduction, !recipe.hasCommand { try NodeImports.checkBuilt(for: module, in: modules) }
-      let folder: String? = try copy(of: source, withPackageOf: handler, among: modules) ?? copy(ofWorkspaceMember: source, module: module)
+      var folder: String? = try copy(of: source, withPackageOf: handler, among: modules)
+      if folder == nil, context.isProduction, let package = try NodePackage(firstOf: folders(above: module, of: source), context: context) {
+        folder = try UnlinkedCode(source: source.path, package: package)?.copy(in: context)
+      }
       return BuildProduct(folder: folder, packages: modules)
     }
     var folders: [String] = folders(above: bundler.entry, of: source)
@@ -67,20 +70,6 @@ struct NodeBuilder {
     return try context.result(of: ["with packages", source.path, installed], inputs: [source.path]) { output in
       try BuildFiles.copySource(source.path, to: output, skipping: BuildContext.generatedNames, packagesLinks: context.isProduction)
       try BuildFiles.copy(installed, to: output + "/node_modules")
-      return []
-    }
-  }
-
-  /// For production, a copy of a workspace's code without its `node_modules`. Nil if it has none.
-  /// On a node, that folder would take precedence over the build, and its links would bring in the siblings' private files.
-  private func copy(ofWorkspaceMember source: BuildRecipe.Source, module: String) throws -> String? {
-    guard context.isProduction, let package = try NodePackage(firstOf: folders(above: module, of: source), context: context),
-      (package.folder + "/").hasPrefix(source.path + "/"), BuildFiles.isFolder(package.folder + "/node_modules"),
-      !package.dependencies(withDevelopment: false).isEmpty, try package.workspace() != nil
-    else { return nil }
-    context.note("\(BuildFiles.shown(source.path)) is copied without its node_modules; build again after you edit it")
-    return try context.result(of: ["without packages", source.path], inputs: [source.path]) { output in
-      try BuildFiles.copySource(source.path, to: output, skipping: BuildContext.generatedNames, packagesLinks: true)
       return []
     }
   }

@@ -113,6 +113,12 @@ struct NodeLock {
     return text.range(of: pattern + source, options: .regularExpression) != nil
   }
 
+  /// Whether the file has any version of this package. It lacks generated and linked ones.
+  func lists(_ name: String) -> Bool {
+    let pattern: String = #"(?m)(^ *["'/]?|node_modules/)"# + NSRegularExpression.escapedPattern(for: name) + #"(@|/\d|": ?[\[{])"#
+    return ([path] + memberPaths).compactMap(BuildFiles.text).contains { $0.range(of: pattern, options: .regularExpression) != nil }
+  }
+
   func problem(with package: InstalledPackage) -> String {
     let place: String = BuildFiles.exists(BuildFiles.parent(path) + "/.pnp.cjs") ? ".pnp.cjs" : "node_modules"
     return "\(place) has \(Shown.text(package.name)) \(Shown.text(package.version)), but \(BuildFiles.shown(path)) locks another version; "

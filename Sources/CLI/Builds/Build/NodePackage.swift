@@ -83,10 +83,7 @@ struct NodePackage {
     let installer: NodeInstaller = try context.once(["installer", root]) {
       try NodeInstaller(root: root, workspace: workspace, context: context)
     }
-    // A production build of a workspace's unbundled code leaves the project's packages out.
-    if let lock = installer.lock, !context.isProduction || withDevelopment || workspace == nil {
-      try checkOwnPackages(wanted, in: workspace, against: lock, isCertain: withDevelopment)
-    }
+    if let lock = installer.lock { try checkOwnPackages(wanted, in: workspace, against: lock, isCertain: withDevelopment) }
     defer { installer.locals.forEach(warnIfUnbuilt) }
     if isComplete, !context.isProduction || withDevelopment && workspace != nil { return own }
     let installed: String = try installer.install(withDevelopment: withDevelopment)

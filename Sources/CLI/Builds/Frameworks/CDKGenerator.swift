@@ -92,7 +92,12 @@ struct CDKGenerator {
         var added: [String: String] = [:]
         var variables: [String: String] = [:]
         // Placeholders come last, because one for an optional setting changes the application.
-        for hasPlaceholders in [false, project.takesSamples && stored.isEmpty] where added.isEmpty && variables.isEmpty {
+        let mayInvent: Bool = project.takesSamples && stored.isEmpty
+        let named: [String] = keys.filter { tools.lastFailure?.exception?.contains($0) == true }
+        let attempts: [(hasPlaceholders: Bool, keys: [String])] = [
+          (false, keys), (mayInvent, named.isEmpty ? keys : named), (mayInvent, keys),
+        ]
+        for (hasPlaceholders, keys) in attempts where added.isEmpty && variables.isEmpty {
           let local: DeploymentSettings = DeploymentSettings(project: project, hasPlaceholders: hasPlaceholders)
           added = local.values(for: keys).merging(documented) { $1 }.filter { values[at: $0.key] == .null }
           variables = local.values(for: tools.lastFailure?.suspectedVariables ?? []).filter { tools.environment[$0.key] == nil }

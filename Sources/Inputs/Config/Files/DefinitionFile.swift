@@ -115,7 +115,9 @@ public enum DefinitionFile {
     } catch {
       if let quoted = quotingPlaceholders(bytes), let read = try? DefinitionDocument(file: file, json: quoted) { return read }
       if !file.hasSuffix(".json"), let read = try? yaml(bytes, file) { return read }
-      let advice = ["unexpected '}'", "unexpected ']'"].contains("\(error.reason)") ? "; look for a trailing comma before it" : ""
+      let isAfterLast: Bool = ["unexpected '}'", "unexpected ']'"].contains("\(error.reason)")
+      let otherAdvice: String = "\(error.reason)" == "unexpected '\"'" ? "; look for a missing comma or colon before it" : ""
+      let advice: String = isAfterLast ? "; look for a trailing comma before it" : otherAdvice
       let cause =
         SourceText.encodingFault(in: bytes) ?? SourceText.cause(in: bytes, lines: error.line...error.line, isJSON: true)
         ?? YAMLFault(mark: YAMLMark(line: error.line, column: error.column), reason: "\(error.reason)\(advice)")
