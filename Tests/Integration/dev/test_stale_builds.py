@@ -56,7 +56,7 @@ class StaleBuilds(BuildCase):
         dev = self.serve({"infra/cdk.json": {"app": "python3 app.py"}, "infra/app.py": app, "infra/requirements.txt": "aws_cdk",
                           "infra/stamp.json": "", "infra/parts/a": "", "infra/flags/on": "", "word.json": {"word": "1"}}, "infra/cdk.json")
         write(self.folder, {"word.json": {"word": "2"}})
-        wait_until(lambda: "stamp.json changes each time" in dev.process.output, "the warning")
+        wait_until(lambda: "stamp.json keeps changing" in dev.process.output, "the warning")
         for word in "34":
             write(self.folder, {"word.json": {"word": word}})
             self.assert_body(dev, "a True " + word, "/")

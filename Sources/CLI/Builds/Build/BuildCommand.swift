@@ -67,7 +67,7 @@ public struct BuildCommand {
     }
     let context: BuildContext = BuildContext(root: ProjectBuilder.root(of: stack.recipes), sessionFolder: nil) { NodeCommands.complain($0) }
     // Each build removes the parts that it does not use.
-    let lock: Int32 = try context.cache.lock(context.cache.path("outputs", key: [folder])) { context.progress(BuildContext.waitingMessage) }
+    let lock: Int32 = context.waitForTurn(at: context.cache.path("outputs", key: [folder]))
     defer { close(lock) }
     var manifest: BuildManifest = BuildManifest()
     context.allowsUnlocked = allowsUnlocked

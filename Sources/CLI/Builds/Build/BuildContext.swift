@@ -7,7 +7,6 @@ public final class BuildContext {
   static let generatedNames: Set<String> = ["node_modules", "cdk.out", ".serverless"]
   /// Marks an input that is an environment variable.
   static let variablePrefix: String = "env:"
-  static let waitingMessage: String = "Waiting for another tidegate process that builds the same code"
 
   let cache: BuildCache = BuildCache()
   /// The absolute path of the project. Only its workspace or module is looked for above it.
@@ -131,6 +130,12 @@ public final class BuildContext {
     }
   }
 
+  /// - Returns: a descriptor to close at the end of the turn, or -1 for a read-only cache, whose results can still be used.
+  func waitForTurn(at path: String) -> Int32 {
+    let message: String = "Waiting for another tidegate process that builds the same code; if you have suspended one, resume or stop it"
+    return (try? cache.lock(path) { progress(message) }) ?? -1
+  }
+
   /// For a build that writes into the project. Without this, its own output would count as an edit, and it would run forever.
   func acceptOwnEdits() {
     answers = answers.filter { $0.key.first != "fingerprint" }
@@ -155,7 +160,7 @@ public final class BuildContext {
       }
     }
     // A build removes the other folders of its slot, so it must not overlap with another one.
-    let lock: Int32 = try cache.lock(slot) { progress(BuildContext.waitingMessage) }
+    let lock: Int32 = waitForTurn(at: slot)
     defer { close(lock) }
     let last: Record? = BuildFiles.text(slot + "/last.json").flatMap { try? JSONDecoder().decode(Record.self, from: Data($0.utf8)) }
     inputs.formUnion(known + (last?.inputs ?? []))

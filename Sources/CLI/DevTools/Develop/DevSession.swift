@@ -91,8 +91,8 @@ final class DevSession: DevelopmentSession {
     return { [watcher, output] in
       guard let name = watcher.endReload(edits) else { return }
       output.write(
-        "warning: \(Shown.text(name)) changes each time that the project is built, so the next build waits for a request; "
-          + "to avoid these builds, write that file only when its content changes, or outside the project")
+        "warning: \(Shown.text(name)) keeps changing while the project is built, so the next build waits for a request or an edit; "
+          + "if the build writes that file, write it only when its content changes, or outside the project")
     }
   }
 

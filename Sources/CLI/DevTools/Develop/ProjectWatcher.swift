@@ -148,6 +148,7 @@ final class ProjectWatcher: Sendable {
         let (watch, length): (Int32, UInt32) = buffer.withUnsafeBytes {
           ($0.loadUnaligned(fromByteOffset: offset, as: Int32.self), $0.loadUnaligned(fromByteOffset: offset + 12, as: UInt32.self))
         }
+        let mask: UInt32 = buffer.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: offset + 4, as: UInt32.self) }
         let name = String(decoding: buffer[(offset + 16)..<(offset + 16 + Int(length))].prefix { $0 != 0 }, as: UTF8.self)
         offset += 16 + Int(length)
         // An overflow of the queue has no name and no known watch, so it counts as a change.
@@ -156,7 +157,8 @@ final class ProjectWatcher: Sendable {
         let isNoise: Bool = WorkingTree.isNoise(name) || outputNames.contains(name)
         guard name.isEmpty || (names.map { !$0.isDisjoint(with: patterns + [name]) } ?? !isNoise) else { continue }
         matters = true
-        if !name.isEmpty { state.changedDuringReload?.insert(name) }
+        // Each build deletes the files of an older result.
+        if !name.isEmpty, mask & UInt32(IN_DELETE) == 0 { state.changedDuringReload?.insert(name) }
       }
     }
     if matters { state.changes += 1 }

@@ -39,8 +39,18 @@ def set_aside(service: str, reason: str) -> None:
          f"to recover it, stop dev, repair {copy} and rename it to {service}.json")
 
 
+def load_service(service: str) -> object:
+    """MiniStack catches only errors of syntax, and not those of a file that is no text."""
+    try:
+        return persistence.load_state(service)
+    except ValueError as error:
+        set_aside(service, str(error))
+        return None
+
+
 def load() -> None:
     logging.getLogger().addHandler(ERRORS)
+    app.load_state = load_service
     app._load_persisted_state()
 
 
