@@ -115,7 +115,8 @@ struct NodeLock {
 
   /// Whether the file has any version of this package. It lacks generated and linked ones.
   func lists(_ name: String) -> Bool {
-    let pattern: String = #"(?m)(^ *["'/]?|node_modules/)"# + NSRegularExpression.escapedPattern(for: name) + #"(@|/\d|": ?[\[{])"#
+    let escaped: String = NSRegularExpression.escapedPattern(for: name)
+    let pattern: String = #"(?m)(^ *["'/]?|node_modules/|resolution: ")"# + escaped + #"(@|/\d|": ?[\[{])"#
     return ([path] + memberPaths).compactMap(BuildFiles.text).contains { $0.range(of: pattern, options: .regularExpression) != nil }
   }
 
