@@ -19,7 +19,9 @@ class Interruptions(BuildCase):
     def test_closing_the_terminal_stops_dev_but_a_signal_alone_does_not(self) -> None:
         terminal, device = pty.openpty()
         port = free_port()
-        child = subprocess.Popen(["setsid", "--ctty", binary(), "dev", "--listen", str(port)], cwd=self.project(HELLO),
+        # The tests themselves may run under nohup.
+        launcher = ["env", "--default-signal=HUP", "setsid", "--ctty"]
+        child = subprocess.Popen([*launcher, binary(), "dev", "--listen", str(port)], cwd=self.project(HELLO),
                                  stdin=device, stdout=device, stderr=device, env=os.environ | self.environment)
         self.addCleanup(child.kill)
         os.close(device)
