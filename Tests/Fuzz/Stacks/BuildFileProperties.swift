@@ -76,7 +76,12 @@ enum BuildFileProperties {
   }
 
   private static func checkNodeLock(_ path: String) {
-    for server in NodeLock(in: BuildFiles.parent(path), declared: nil)?.servers ?? [] {
+    let lock: NodeLock? = NodeLock(in: BuildFiles.parent(path), declared: nil, members: [])
+    if let lock, let package = InstalledPackage("left", inYarnArchive: "left-npm-1.0.0-0123456789.zip/node_modules/left") {
+      require(lock.allows(package) || !lock.mentions("left@1.0.0"), "a locked version is refused")
+      require(!lock.lists("left") || lock.mentions("left"), "an absent package is listed")
+    }
+    for server in lock?.servers ?? [] {
       require(server.count { $0 == "/" } <= 2 && !server.contains { $0 == "\"" }, "a server has a path, or text after its address")
     }
   }

@@ -51,8 +51,8 @@ exports.handler = async (event) => { await cases[event.rawQueryString](); return
 
 
 class Hints(BuildCase):
-    def test_an_unexplained_error_lists_the_unset_variables(self) -> None:
-        code = "import os, wave\nNAME = os.getenv('DB_NAME')\ndef handler(*_): wave.open('a', 'x')"
+    def test_an_uninitialized_client_lists_the_unset_variables(self) -> None:
+        code = "import os\nNAME = os.getenv('DB_NAME')\ndef handler(*_): raise OSError('database must be initialized')"
         self.project({"src/index.py": code, "template.yaml": template(Hello=python())})
         done = command("invoke", "Hello", folder=self.folder, environment=self.environment)
         self.assertIn("variables that are not set: DB_NAME", done.stderr)

@@ -55,10 +55,12 @@ class Interruptions(BuildCase):
         abandoned = set(self.cache.glob("tidegate-*"))
         with Dev(self.folder, environment=self.environment):
             running = set(self.cache.glob("tidegate-*")) - abandoned
-            for folder in abandoned | running:
+            foreign = self.cache / "tidegate-dev-backup"
+            foreign.mkdir(0o700)
+            for folder in abandoned | running | {foreign}:
                 os.utime(folder, (0, 0))
             command("invoke", "Hello", folder=self.folder, environment=self.environment)
-            self.assertEqual((len(abandoned), len(running), set(self.cache.glob("tidegate-*"))), (1, 1, running))
+            self.assertEqual((len(abandoned), len(running), set(self.cache.glob("tidegate-*"))), (1, 1, running | {foreign}))
 
     def test_a_failed_download_or_a_full_disk_does_not_loosen_a_pin(self) -> None:
         self.use_offline_uv()

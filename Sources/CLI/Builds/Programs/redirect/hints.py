@@ -189,7 +189,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else project.further_imports(text)}")
         given.append(step)
         is_open = re.search(inputs.ABSENCE, text) and not re.match("Import|Module", text) and not re.match("because|send|create|`", step)
-        suspects_variables |= bool(is_open or kind_of(step) in ("setting", "refusal", "fallback") or re.search(r"--env \S+=", step))
+        suspects_variables |= bool(is_open or kind_of(step) in ("setting", "refusal") or re.search(r"--env \S+=", step))
     for port, (host, reason) in unreachable.copy().items():
         is_service = port in ("80", "443", "465", "587") and re.search(r"\.(?!invalid$)[a-z]+$", host)
         step = "the code needs that outside service; give this machine access to it, or correct its address"

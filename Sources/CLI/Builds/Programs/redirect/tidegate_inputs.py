@@ -28,7 +28,7 @@ SWITCH: str = r"PYTEST_\w+|CI|AWS_SAM_LOCAL|IS_OFFLINE|(\w+_)?(TESTING|DEBUG|VER
 WEBSOCKET_STEP: str = "only `dev` knows its connections; set the client's endpoint to https://{domainName}/{stage} from requestContext"
 # Errors that an unset variable can cause.
 ABSENCE: str = (r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
-                r"|expected string or bytes-like object(?!, got)")
+                r"|expected string or bytes-like object(?!, got)|(must be|not) initiali[sz]ed")
 
 # A copy of the current call's event, if that is a map.
 event_fields: "dict[str, Any]" = {}
