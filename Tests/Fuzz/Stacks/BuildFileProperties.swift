@@ -78,7 +78,8 @@ enum BuildFileProperties {
   private static func checkNodeLock(_ path: String) {
     let lock: NodeLock? = NodeLock(in: BuildFiles.parent(path), declared: nil, members: [])
     if let lock, let package = InstalledPackage("left", inYarnArchive: "left-npm-1.0.0-0123456789.zip/node_modules/left") {
-      require(lock.allows(package) || !lock.mentions("left@1.0.0"), "a locked version is refused")
+      require(lock.allows(package) || !lock.mentions(#""left@1.0.0""#), "a locked version is refused")
+      require(!lock.allows(package) || lock.mentions("left"), "an absent package is allowed")
       require(!lock.lists("left") || lock.mentions("left"), "an absent package is listed")
     }
     for server in lock?.servers ?? [] {

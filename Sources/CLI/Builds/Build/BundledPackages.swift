@@ -14,17 +14,22 @@ struct BundledPackages {
   /// - Parameter files: the absolute paths of the bundle's inputs.
   func check(_ files: [String]) throws {
     let folders: Set<String> = Set(files.compactMap(BundledPackages.folder(ofPackageWith:)))
-    for folder in folders.sorted() where !BuildFiles.isGenerated(folder) && !isShippedByAnother(folder) {
-      let parts: [String] = folder.components(separatedBy: BundledPackages.separator)
-      let name: String = parts[parts.count - 1]
-      let archived: InstalledPackage? = InstalledPackage(name, inYarnArchive: folder)
-      let plugAndPlayRoot: String? = BuildFiles.ancestors(of: source).first { BuildFiles.exists($0 + "/.pnp.cjs") }
-      guard let package = archived ?? InstalledPackage(name, in: folder), let owner = archived == nil ? parts[0] : plugAndPlayRoot
-      else { continue }
-      let locks: [NodeLock] = BuildFiles.ancestors(of: owner).flatMap { self.locks(in: $0, covering: owner) }
-      guard !locks.contains(where: { $0.allows(package) }), let lock = locks.first(where: { $0.lists(name) }) else { continue }
-      return try context.departFromLock(lock.problem(with: package))
+    let plugAndPlayRoot: String? = BuildFiles.ancestors(of: source).first { BuildFiles.exists($0 + "/.pnp.cjs") }
+    for folder in folders.sorted() {
+      let found: String? = context.once(["bundled", folder, plugAndPlayRoot ?? ""]) { problem(with: folder, plugAndPlayRoot) }
+      if let found { return try context.departFromLock(found) }
     }
+  }
+
+  private func problem(with folder: String, _ plugAndPlayRoot: String?) -> String? {
+    guard !BuildFiles.isGenerated(folder), !isShippedByAnother(folder) else { return nil }
+    let parts: [String] = folder.components(separatedBy: BundledPackages.separator)
+    let name: String = parts[parts.count - 1]
+    let archived: InstalledPackage? = InstalledPackage(name, inYarnArchive: folder)
+    guard let package = archived ?? InstalledPackage(name, in: folder), let owner = archived == nil ? parts[0] : plugAndPlayRoot
+    else { return nil }
+    let locks: [NodeLock] = BuildFiles.ancestors(of: owner).flatMap { self.locks(in: $0, covering: owner) }
+    return locks.contains { $0.allows(package) } ? nil : locks.first { $0.lists(name) }?.problem(with: package)
   }
 
   /// Nil for the project's own files, and for generated code such as `.prisma`.

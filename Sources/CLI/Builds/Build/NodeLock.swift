@@ -50,8 +50,8 @@ struct NodeLock {
   let memberPaths: [String]
   /// Set if the project may use another tool than this file's.
   private(set) var warning: String?
-  /// Without white space. Only the package manager parses it.
-  private let text: String
+  /// Only the package manager parses it.
+  private let content: LockText
 
   /// - Parameter declared: decides between several lock files.
   /// - Parameter members: the absolute paths of the workspace's packages.
@@ -61,8 +61,8 @@ struct NodeLock {
     guard let file = chosen ?? present.first else { return nil }
     path = "\(folder)/\(file.name)"
     memberPaths = file.tool == .pnpm ? members.map { "\($0)/\(file.name)" }.filter(BuildFiles.exists) : []
-    text = NodeLock.compact(([path] + memberPaths).compactMap(BuildFiles.text).joined())
-    tool = file.tool.isYarn && text.prefix(1_000).contains("__metadata:") ? .modernYarn : file.tool
+    content = LockText(([path] + memberPaths).compactMap(BuildFiles.text).joined())
+    tool = file.tool.isYarn && content.text.prefix(1_000).contains("__metadata:") ? .modernYarn : file.tool
     guard chosen == nil else { return }
     let start: String = "warning: \(BuildFiles.shown(path)) is followed"
     if let declared {
@@ -72,11 +72,11 @@ struct NodeLock {
     }
   }
 
-  func mentions(_ words: String) -> Bool { text.withCString { strstr($0, NodeLock.compact(words)) != nil } }
+  func mentions(_ words: String) -> Bool { content.contains(words) }
 
   /// The servers in npm's own lock file, each as a URL without a path.
   var servers: Set<String> {
-    let addresses: [Substring] = text.components(separatedBy: #""resolved":""#).dropFirst().map { rest in rest.prefix { $0 != "\"" } }
+    let addresses: [Substring] = content.text.components(separatedBy: #""resolved":""#).dropFirst().map { $0.prefix { $0 != "\"" } }
     return Set(addresses.filter { $0.contains("://") }.map { $0.components(separatedBy: "/").prefix(3).joined(separator: "/") })
   }
 
@@ -103,14 +103,22 @@ struct NodeLock {
 
   /// Whether the file has this release for any importer. True if it cannot tell: for `bun.lockb`, or a package from a path or a URL.
   func allows(_ package: InstalledPackage) -> Bool {
-    let names: Set<String> = Set([package.name, package.ownName].map(BuildFiles.name))
-    let separators: [String] = ["-", "@", "@npm:", "/", "version:", #"":{"version":""#, #"","version":""#]
-    if path.hasSuffix(".lockb") || names.contains(where: { name in separators.contains { mentions(name + $0 + package.version) } }) {
-      return true
+    if path.hasSuffix(".lockb") { return true }
+    let source: String = #"^(@|":\{"version":")(?!npm:)(file:|([a-z+]+:)?(git@)?[\w.~-]*(/|\.tgz|\.com:))"#
+    let mentions: [String] = Set([package.name, package.ownName]).flatMap(content.texts)
+    return mentions.contains { locks(package, inTextAfterName: $0) }
+      || mentions.contains { $0.range(of: source, options: .regularExpression) != nil }
+  }
+
+  private func locks(_ package: InstalledPackage, inTextAfterName text: String) -> Bool {
+    // Yarn 1 has the requested ranges after the name, and the version on the next line.
+    if tool == .classicYarn, text.hasPrefix("@"), let field = text.range(of: #":version""#) {
+      return LockText.starts(text[field.upperBound...], withVersion: package.version)
     }
-    let source: String = #"(@|":\{"version":")(?!npm:)(file:|([a-z+]+:)?(git@)?[\w.~-]*(/|\.tgz|\.com:))"#
-    let pattern: String = "(" + [package.name, package.ownName].map(NSRegularExpression.escapedPattern).joined(separator: "|") + ")"
-    return text.range(of: pattern + source, options: .regularExpression) != nil
+    let archive: String = "/-/\(BuildFiles.name(package.ownName))-"
+    return ["@", "@npm:", "/", "-", archive, " version:", #"":{"version":""#, #"","version":""#].contains { separator in
+      text.hasPrefix(separator) && LockText.starts(text.dropFirst(separator.count), withVersion: package.version)
+    }
   }
 
   /// Whether the file has any version of this package. It lacks generated and linked ones.
@@ -125,6 +133,4 @@ struct NodeLock {
     return "\(place) has \(Shown.text(package.name)) \(Shown.text(package.version)), but \(BuildFiles.shown(path)) locks another version; "
       + "install the project again"
   }
-
-  private static func compact(_ text: String) -> String { String(decoding: text.utf8.filter { $0 > 0x20 }, as: UTF8.self) }
 }
