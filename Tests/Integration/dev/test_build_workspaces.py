@@ -195,8 +195,9 @@ class Node(ProductionCase):
     def check_local_package(self, manager: str, more: dict[str, Any]) -> None:
         self.environment.update(HOME=str(self.cache), CI="")
         self.workspace("file:../words", {"package.json": {}, "words/.env": "'secret'", "words/.yarnrc.yml": "# 'secret'", **more,
+                                         "words/.netrc": "'secret'", "api/.env": "", "api/.env.example": "", "api/.yarnrc": "# token $A",
                                          "api/package.json": {"packageManager": manager, "dependencies": {"words": "file:../words"}}})
-        self.build("api/template.yaml")
+        self.assertIn("warning: the code in api includes .env, which functions", self.build("api/template.yaml"))
         shutil.rmtree(self.folder / "words")
         self.assertEqual(self.shipped("index.js"), ["left@1.0.0", "own"])
         self.assertEqual(self.shipped("words/.*"), [])
@@ -261,6 +262,14 @@ class Node(ProductionCase):
         self.workspace("^1.0.0", {"package.json": {}, "lerna.json": {"packages": ["*"]}})
         self.build("api/template.yaml")
         self.assertEqual(self.shipped("words/index.js"), ["own"])
+
+    def test_the_generated_client_of_prisma_is_shipped(self) -> None:
+        self.npm.publish("@prisma/client", "5.0.0")
+        self.workspace("*", {"api/package.json": {"name": "api", "dependencies": {"@prisma/client": "5.0.0"}}})
+        self.assertIn("run `prisma generate`", self.build("api/template.yaml"))
+        write(self.folder / "node_modules", {"@prisma/client/package.json": {"version": "5.0.0"}, ".prisma/client/index.js": "'generated'"})
+        self.assertNotIn("prisma generate", self.build("api/template.yaml"))
+        self.assertEqual(self.shipped(".prisma/client/index.js"), ["generated"])
 
     @unittest.skipIf(shutil.which("bun"), "Bun is installed")
     def test_a_lock_without_its_tool_needs_a_waiver_each_time(self) -> None:

@@ -87,6 +87,7 @@ public struct BuildCommand {
       if let built {
         let function: StackDefinition.Function? = stack.functions.first { $0.logicalID == recipe.logicalID }
         try HandlerCheck(recipe: recipe, built: built, environment: function?.definition.environment).run(in: context)
+        PrivateFiles.warnings(about: recipe, built: built).forEach(context.note)
         manifest.functions[recipe.logicalID] = try export(built, to: folder, context)
       } else {
         try report(unbuilt: recipe, as: name, context)

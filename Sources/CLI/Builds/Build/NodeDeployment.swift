@@ -32,13 +32,25 @@ struct NodeDeployment {
           pending.append((try self.copy(source, to: target, isLocal: isLocal), target))
         }
       }
+      if origins[output + "/node_modules/@prisma/client"] != nil { try copyPrismaClient(of: package, to: output, context: context) }
       return []
     } + "/node_modules"
   }
 
+  /// `prisma generate` writes the client beside the user's own `@prisma/client`, so no installation has it.
+  private func copyPrismaClient(of package: NodePackage, to output: String, context: BuildContext) throws {
+    let own: String? = places(of: "@prisma/client", from: package.folder, upTo: root).first(where: BuildFiles.exists)
+    let generated: String? = own.map { BuildFiles.absolute("../../.prisma", in: URL(fileURLWithPath: $0).resolvingSymlinksInPath().path) }
+    guard let generated, BuildFiles.isFolder(generated) else {
+      let step: String = "unless the schema sets `output`, run `prisma generate` and build again"
+      return context.note("warning: \(BuildFiles.shown(package.folder)) has no generated Prisma client; \(step)")
+    }
+    try BuildFiles.copy(generated, to: output + "/node_modules/.prisma")
+  }
+
   /// - Returns: the folder from which the package's own dependencies are found.
   private func copy(_ source: String, to target: String, isLocal: Bool) throws -> String {
-    let secrets: [String] = BuildFiles.names(in: source).filter { $0.hasPrefix(".env") } + NodeInstaller.settingsNames
+    let secrets: [String] = PrivateFiles.candidates(in: source) + NodeInstaller.settingsNames
     let skipped: Set<String> = BuildContext.generatedNames.union(secrets + [".git"])
     guard source.hasPrefix(root + "/"), !source.hasPrefix(installed + "/") else {
       // Bun installs a local package as one link for each file.
