@@ -54,13 +54,13 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
     conventionalFiles.first { isProjectFile($0) && !onlyAccompaniesFramework($0) && !isPartialPackage($0) }
   }
 
-  /// Whether it is saved output of `serverless package` that lacks a zip file, beside its source.
+  /// Whether it is saved output of `serverless package` that is malformed or lacks a zip file, beside its source.
   private static func isPartialPackage(_ path: String) -> Bool {
     guard path.hasPrefix(".serverless/"), serviceFiles.contains(where: isProjectFile) else { return false }
     let keys: [Substring] = (BuildFiles.text(path) ?? "").split(separator: "\"").filter {
       $0.hasPrefix("serverless/") && $0.hasSuffix(".zip")
     }
-    return keys.contains { !BuildFiles.exists(".serverless/" + BuildFiles.name(String($0))) }
+    return keys.contains { !BuildFiles.exists(".serverless/" + BuildFiles.name(String($0))) } || (try? BuildFiles.document(path)) == nil
   }
 
   /// Whether a template beside a framework's project has only data resources, or is saved output of the CDK that cannot be served.

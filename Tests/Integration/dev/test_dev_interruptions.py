@@ -97,13 +97,14 @@ class Storage(Case):
         file = next(state.rglob("dynamodb.json"))
         damaged = file.read_bytes()[:-5]
         file.write_bytes(damaged)
+        file.with_name("sns.json").write_bytes(b"[]")
         file.with_name("sqs.json").write_bytes(b"\xff")
         with self.start(XDG_STATE_HOME=str(state)) as dev:
             self.assertEqual(self.probe(IDS), [])
             dev.wait_for("cannot load its data of dynamodb")
             # MiniStack writes this file first.
             file.with_suffix(".json.tmp").mkdir(exist_ok=True)
-        self.assertEqual([each.read_bytes() for each in sorted(state.rglob("*.unreadable-*"))], [damaged, b"\xff"])
+        self.assertEqual([each.read_bytes() for each in sorted(state.rglob("*.unreadable-*"))], [damaged, b"[]", b"\xff"])
         self.assertIn("Is a directory; its latest changes are lost", dev.process.output)
 
     def test_a_route_names_the_server_that_did_not_start(self) -> None:

@@ -35,6 +35,8 @@ class Leftovers(BuildCase):
         self.assertIn('"zipped"', output)
         step = re.search(r"lacks any edit.*`.*?(\S+) (serverless.yml)`", output)
         self.assertIn('"source"', self.run_command(*invoke, *step.groups()))
+        (self.folder / PACKAGE).write_text("<<<<<<< HEAD\n" + packaged())
+        self.assertIn('"source"', self.run_command(*invoke))
 
     def test_a_console_export_is_skipped_if_a_fuller_template_has_its_function(self) -> None:
         exported = {"Description": "An AWS Serverless Application Model template describing your function."}

@@ -3,6 +3,7 @@ import logging
 import os
 import re
 import time
+from pathlib import Path
 
 from ministack import app
 from ministack.core import persistence
@@ -40,12 +41,16 @@ def set_aside(service: str, reason: str) -> None:
 
 
 def load_service(service: str) -> object:
-    """MiniStack catches only errors of syntax, and not those of a file that is no text."""
+    """MiniStack catches only errors of syntax, and not those of a file that is no text or no object."""
     try:
-        return persistence.load_state(service)
+        data = persistence.load_state(service)
+        file = Path(persistence.STATE_DIR, f"{service}.json")
+        if not data and file.is_file() and not file.read_bytes().lstrip().startswith(b"{"):
+            raise ValueError("it is not a JSON object")
     except ValueError as error:
         set_aside(service, str(error))
         return None
+    return data
 
 
 def load() -> None:
