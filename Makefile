@@ -66,8 +66,8 @@ PACKAGE_TESTS := TIDEGATE_BUILD=optimized TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_
 	$(PYTHON_TESTS) --binary $(OPTIMIZED)/tidegate --processes 1 --timeout 3600
 RUN_STEPS := $(PYTHON) -B Tests/Runners/steps.py
 # The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The build
-# often leaves a core idle, and so do the Python tests, so each has a second lane. Tests that load would disturb run last.
-TEST_STAGES := 'setup-run! resolve!' 'build! build-tools! | setup! lint site' 'test-python-shared | build-tests! test-unit' \
+# of the product alone often leaves a core idle, so `build-tests` compiles it with the tests. Tests that load would disturb run last.
+TEST_STAGES := 'setup-run! resolve!' 'build-tests! build! build-tools! | setup! lint site' 'test-python-shared | test-unit' \
 	'test-python-alone test-budgets'
 # Combines the exit codes of the two runners. A runner exits with 3 when no test matches, which only one of them may do.
 VERDICT = case $$swift$$python in 00 | 03 | 30) echo "make $(1): passed" ;; *) echo "make $(1): FAILED"; exit 1 ;; esac
@@ -125,7 +125,7 @@ package-here: build-optimized ## make those packages from this machine's own bui
 build-tools: build
 	$(BUILD_QUICK) --product sign-request
 
-build-tests: setup ## build the unit tests, the fuzzers' replays and the simulators against the modules of make build
+build-tests: setup-run ## build the unit tests, the fuzzers' replays and the simulators, with the modules of make build
 	$(BUILD_QUICK) --build-tests
 
 run: build ## build, then start the quickstart: three nodes, two upstreams, a status line a second
@@ -177,7 +177,7 @@ lint: ## check the format of Swift, and lint new Python and shell files (make te
 format: ## format the Swift sources
 	$(SWIFT) format --in-place --parallel --recursive Package.swift Sources Tests
 
-test-unit: build-tests ## the unit and tidy tests, and the fuzzers' corpora
+test-unit: setup build-tests ## the unit and tidy tests, and the fuzzers' corpora
 	@$(SWIFT_TESTS) --slowest 5
 
 test-python: setup build-tools ## the integration tests and the recorded AWS cases together
@@ -292,7 +292,7 @@ bench: build-optimized ## measure beside nginx, HAProxy, Envoy and Caddy (twenty
 	@ops/setup bench
 	bench/run --tidegate $(OPTIMIZED)/tidegate $(BENCH)
 
-test-budgets: build-tests ## check that the steps of a request take no more allocations and instructions than they may
+test-budgets: setup build-tests ## check that the steps of a request take no more allocations and instructions than they may
 	@.build/release/measure --budgets
 
 bench-changes: build-optimized ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a few minutes; see bench/README.md)
@@ -316,7 +316,7 @@ bench-cache: build-optimized ## measure the cache beside nginx, HAProxy and Varn
 	@$(OPTIMIZED)/simulate placement
 	bench/run hit1k hit64k peerhit collapse purge diskhit restart killratio --tidegate $(OPTIMIZED)/tidegate $(BENCH)
 
-docs: build-tests build ## regenerate docs/reference from the code
+docs: setup build-tests build ## regenerate docs/reference from the code
 	TIDEGATE_WRITE_REFERENCE=1 $(SWIFT_TESTS) ReferenceTests
 	TIDEGATE_WRITE_REFERENCE=1 $(PYTHON_TESTS) --binary $(BINARY) test_monitoring.Monitoring.test_the_reference_has_every_metric
 	TIDEGATE_WRITE_REFERENCE=1 $(PYTHON_TESTS) --binary $(BINARY) test_the_reference_has_every_operation
