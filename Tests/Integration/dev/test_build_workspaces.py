@@ -265,9 +265,9 @@ class Node(ProductionCase):
 
     def test_the_generated_client_of_prisma_is_shipped(self) -> None:
         self.npm.publish("@prisma/client", "5.0.0")
-        self.workspace("*", {"api/package.json": {"name": "api", "dependencies": {"@prisma/client": "5.0.0"}}})
+        self.workspace("*", {"words/package.json": {"name": "words", "version": "1.0.0", "dependencies": {"@prisma/client": "5.0.0"}}})
         self.assertIn("run `prisma generate`", self.build("api/template.yaml"))
-        write(self.folder / "node_modules", {"@prisma/client/package.json": {"version": "5.0.0"}, ".prisma/client/index.js": "'generated'"})
+        write(self.folder / "words/node_modules", {"@prisma/client/package.json": {}, ".prisma/client/index.js": "'generated'"})
         self.assertNotIn("prisma generate", self.build("api/template.yaml"))
         self.assertEqual(self.shipped(".prisma/client/index.js"), ["generated"])
 

@@ -8,10 +8,11 @@ import Testing
   private static let entries: [(file: String, entry: String)] = [
     ("package-lock.json", "\"node_modules/NAME\": {\n \"version\": \"VERSION\"\n},\n"),
     ("package-lock.json", "\"node_modules/alias\": {\"name\": \"NAME\", \"version\": \"VERSION\"},\n"),
+    ("package-lock.json", "\t\"NAME\": {\n\t\t\"version\": \"VERSION\"\n\t},\n"),
     ("pnpm-lock.yaml", "  NAME@VERSION(peer@1.0.0):\n    dev: false\n"),
     ("pnpm-lock.yaml", "  /NAME/VERSION_peer@1.0.0:\n    dependencies:\n      other: 1.0.0_peer@1.0.0\n"),
     ("yarn.lock", "\"NAME@^1\", \"NAME@*\":\r\n  version \"VERSION\"\r\n  integrity sha1-abc\r\n"),
-    ("yarn.lock", "\"NAME@^1\":\n  \"resolved\" \"https://npm.test/NAME/-/leaf-VERSION.tgz\"\n  \"version\" \"VERSION\"\n"),
+    ("yarn.lock", "\"NAME@^1\":\n  \"resolved\" \"https://npm.test/NAME/download/leaf-VERSION.tgz\"\n  \"version\" \"VERSION\"\n"),
     ("yarn.lock", "__metadata:\n\"NAME@npm:^1\":\n  version: VERSION\n  resolution: \"NAME@npm:VERSION\"\n"),
     ("bun.lock", "\"NAME\": [\"NAME@VERSION\", \"\", {}],\n"),
   ]
@@ -31,6 +32,7 @@ import Testing
         }.map { "\(name)@\($0)" }
       }
       #expect(allowed == ["leaf@1.0.10", "leaf@1.0.3-rc.1", "@s/leaf@1.0.2"], "\(entry)")
+      #expect(lock?.lists("leaf") == !entry.contains("alias"), "\(entry)")
     }
   }
 }

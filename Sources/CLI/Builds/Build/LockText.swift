@@ -3,8 +3,8 @@ import Foundation
 
 /// The text has no white space, except for one space between two words.
 struct LockText {
-  /// Enough for a version, or for the start of a URL.
-  private static let contextBytesMax: Int = 256
+  /// Enough for a version that follows a hash and a URL.
+  private static let contextBytesMax: Int = 768
 
   let text: String
 

@@ -6,6 +6,7 @@ import Runtime
 /// The result has no links, no development packages, and nothing that only other members of the workspace need.
 struct NodeDeployment {
   private static let packagesMax: Int = 20_000
+  private static let prisma: String = "@prisma/client"
 
   let root: String
   /// The folder of the cache that stands for `root`.
@@ -17,9 +18,11 @@ struct NodeDeployment {
       try BuildFiles.makeFolder(output + "/node_modules")
       var pending: [(origin: String, copy: String)] = [(installed + package.folder.dropFirst(root.count), output)]
       var origins: [String: String] = [:]
+      var prismaUsers: [String] = []
       while let (origin, copy) = pending.popLast() {
         for (name, isLocal) in try needs(of: origin) {
           guard let found = places(of: name, from: origin, upTo: installed).first(where: BuildFiles.exists) else { continue }
+          if name == NodeDeployment.prisma { prismaUsers.append(root + origin.dropFirst(installed.count)) }
           let link: String? = try? FileManager.default.destinationOfSymbolicLink(atPath: found)
           let source: String = link.map { BuildFiles.absolute($0, in: BuildFiles.parent(found)) } ?? found
           let visible: String? = places(of: name, from: copy, upTo: output).compactMap { origins[$0] }.first
@@ -32,26 +35,26 @@ struct NodeDeployment {
           pending.append((try self.copy(source, to: target, isLocal: isLocal), target))
         }
       }
-      if origins[output + "/node_modules/@prisma/client"] != nil { try copyPrismaClient(of: package, to: output, context: context) }
+      if !prismaUsers.isEmpty { try copyPrismaClient(of: prismaUsers, to: output, context: context) }
       return []
     } + "/node_modules"
   }
 
   /// `prisma generate` writes the client beside the user's own `@prisma/client`, so no installation has it.
-  private func copyPrismaClient(of package: NodePackage, to output: String, context: BuildContext) throws {
-    let own: String? = places(of: "@prisma/client", from: package.folder, upTo: root).first(where: BuildFiles.exists)
-    let generated: String? = own.map { BuildFiles.absolute("../../.prisma", in: URL(fileURLWithPath: $0).resolvingSymlinksInPath().path) }
-    guard let generated, BuildFiles.isFolder(generated) else {
+  /// - Parameter users: the folders of the packages that depend on it.
+  private func copyPrismaClient(of users: [String], to output: String, context: BuildContext) throws {
+    let own: [String] = users.flatMap { places(of: NodeDeployment.prisma, from: $0, upTo: root) }.filter(BuildFiles.exists)
+    let candidates: [String] = own.map { BuildFiles.absolute("../../.prisma", in: URL(fileURLWithPath: $0).resolvingSymlinksInPath().path) }
+    guard let generated = candidates.first(where: BuildFiles.isFolder) else {
       let step: String = "unless the schema sets `output`, run `prisma generate` and build again"
-      return context.note("warning: \(BuildFiles.shown(package.folder)) has no generated Prisma client; \(step)")
+      return context.note("warning: \(BuildFiles.shown(users[0])) has no generated Prisma client; \(step)")
     }
     try BuildFiles.copy(generated, to: output + "/node_modules/.prisma")
   }
 
   /// - Returns: the folder from which the package's own dependencies are found.
   private func copy(_ source: String, to target: String, isLocal: Bool) throws -> String {
-    let secrets: [String] = PrivateFiles.candidates(in: source) + NodeInstaller.settingsNames
-    let skipped: Set<String> = BuildContext.generatedNames.union(secrets + [".git"])
+    let skipped: Set<String> = BuildContext.generatedNames.union(PrivateFiles.skippedNames(in: source)).union([".git"])
     guard source.hasPrefix(root + "/"), !source.hasPrefix(installed + "/") else {
       // Bun installs a local package as one link for each file.
       let original: String = BuildFiles.parent(URL(fileURLWithPath: source + "/package.json").resolvingSymlinksInPath().path)

@@ -111,9 +111,10 @@ struct NodeLock {
   }
 
   private func locks(_ package: InstalledPackage, inTextAfterName text: String) -> Bool {
-    // Yarn 1 has the requested ranges after the name, and the version on the next line.
-    if tool == .classicYarn, text.hasPrefix("@"), let field = text.range(of: #":version""#) {
-      return LockText.starts(text[field.upperBound...], withVersion: package.version)
+    // Yarn 1 has the requested ranges after the name, and the version in a later line. npm writes that key in quotes.
+    if tool == .classicYarn {
+      let start: String.Index? = [#":version""#, #""version"""#].compactMap { text.range(of: $0)?.upperBound }.min()
+      return text.hasPrefix("@") && start.map { LockText.starts(text[$0...], withVersion: package.version) } == true
     }
     let archive: String = "/-/\(BuildFiles.name(package.ownName))-"
     return ["@", "@npm:", "/", "-", archive, " version:", #"":{"version":""#, #"","version":""#].contains { separator in
@@ -124,7 +125,7 @@ struct NodeLock {
   /// Whether the file has any version of this package. It lacks generated and linked ones.
   func lists(_ name: String) -> Bool {
     let escaped: String = NSRegularExpression.escapedPattern(for: name)
-    let pattern: String = #"(?m)(^ *["'/]?|node_modules/|resolution: ")"# + escaped + #"(@|/\d|": ?[\[{])"#
+    let pattern: String = #"(?m)(^[ \t]*["'/]?|node_modules/|resolution: ")"# + escaped + #"(@|/\d|": ?[\[{])"#
     return ([path] + memberPaths).compactMap(BuildFiles.text).contains { $0.range(of: pattern, options: .regularExpression) != nil }
   }
 

@@ -4,17 +4,19 @@ import Foundation
 import Runtime
 
 enum PrivateFiles {
-  private static let names: Set<String> = [".netrc", ".pypirc", ".ssh", "id_rsa", "id_ed25519", ".git-credentials", ".dev.vars"]
-  private static let sampleSuffixes: [String] = ["example", "sample", "template", "dist"]
+  private static let names: Set<String> = [
+    ".envrc", ".netrc", ".pypirc", ".ssh", "id_rsa", "id_ecdsa", "id_ed25519", ".git-credentials", ".dev.vars", "terraform.tfstate",
+    "terraform.tfstate.backup",
+  ]
+  /// The parts of a name that mark a sample or source code, as in `.env.example` and `.env.d.ts`.
+  private static let harmlessParts: Set<Substring> = ["example", "sample", "template", "tpl", "dist", "js", "ts"]
 
-  /// The names of those directly in a folder, with samples such as `.env.example`, and with all registry settings.
-  static func candidates(in folder: String) -> [String] {
-    BuildFiles.names(in: folder).filter { name in
-      name.hasPrefix(".env") || name.contains(".tfstate") || names.contains(name) || NodeInstaller.settingsNames.contains(name)
-    }
+  /// The names that the copy of a local package leaves out.
+  static func skippedNames(in folder: String) -> Set<String> {
+    names.union(NodeInstaller.settingsNames + BuildFiles.names(in: folder).filter { $0.hasPrefix(".env") })
   }
 
-  /// One for each folder of code that has such files. A node packs these folders whole.
+  /// One for each folder of code that has such files at its top level. A node packs these folders whole.
   static func warnings(about recipe: BuildRecipe, built: BuiltFunction) -> [String] {
     let code: [String?] = recipe.code.map { [warning(about: $0, packedFolders: [built.code ?? $0.path])] } ?? []
     let layers: [String?] = recipe.layers.map { layer in
@@ -24,19 +26,23 @@ enum PrivateFiles {
   }
 
   private static func warning(about source: BuildRecipe.Source, packedFolders: [String]) -> String? {
-    let found: [String] = packedFolders.flatMap { folder in candidates(in: folder).filter { mayHoldSecret("\(folder)/\($0)") } }
+    let found: [String] = packedFolders.flatMap { folder in BuildFiles.names(in: folder).filter { mayHoldSecret($0, in: folder) } }
     guard !found.isEmpty else { return nil }
     let folder: String = Shown.text(BuildFiles.shown(BuildFiles.absolute(source.path)))
     return "warning: the code in \(folder) includes \(found.map { Shown.text($0) }.joined(separator: ", ")), "
       + "which functions can read and every node stores; move files with secrets out of that folder"
   }
 
-  private static func mayHoldSecret(_ path: String) -> Bool {
-    let name: String = BuildFiles.name(path)
-    // A folder named `.env` is a virtual environment.
-    if name.hasPrefix(".env") { return BuildFiles.isFile(path) && !sampleSuffixes.contains(where: name.hasSuffix) }
-    guard NodeInstaller.settingsNames.contains(name) else { return true }
-    let lines: [Substring] = (BuildFiles.text(path) ?? "").lowercased().split(whereSeparator: \.isNewline)
-    return lines.contains { line in ["_auth", "npmauth", "token", "password"].contains { line.contains($0) } && !line.contains("$") }
+  private static func mayHoldSecret(_ name: String, in folder: String) -> Bool {
+    let path: String = "\(folder)/\(name)"
+    if name.hasPrefix(".env.") || name.hasSuffix(".env") {
+      // A folder named `.env` is a virtual environment.
+      return BuildFiles.isFile(path) && harmlessParts.isDisjoint(with: name.split(separator: "."))
+    }
+    guard NodeInstaller.settingsNames.contains(name) else { return names.contains(name) }
+    return (BuildFiles.text(path) ?? "").split(whereSeparator: \.isNewline).contains { line in
+      let isLiteral: Bool = !line.hasPrefix("#") && !line.hasPrefix(";") && !line.contains("$")
+      return isLiteral && line.prefix(1_000).contains(#/(?i)_auth|npmauth|token|password|://[^/@]+@/#)
+    }
   }
 }
