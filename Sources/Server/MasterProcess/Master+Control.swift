@@ -32,6 +32,7 @@ extension MasterLoop {
       guard descriptors.count == 1 else { return send(.failure(.malformed, "keep comes with one descriptor")) }
       if keptConfiguration >= 0 { close(keptConfiguration) }
       keptConfiguration = descriptors.removeLast()
+      handle(.configured)
       send(.done)
     case .kept: sendSockets(keptConfiguration >= 0 ? [keptConfiguration] : [])
     case .ready:

@@ -33,6 +33,14 @@ struct LifecycleSupervisionTests {
     #expect(master.handle(.ended(Self.crash), now: 1) == [.reportCrash(Self.crash), .leave(code: 1)])
   }
 
+  @Test("a server that dies between its first answer to /readyz and its ready message is started again")
+  func crashBeforeReadyMessage() {
+    var master = Supervision()
+    _ = master.handle(.begin, now: 0)
+    _ = master.handle(.configured, now: 0)
+    #expect(master.handle(.ended(Self.crash), now: 1).last == .announceRestart(Self.crash, after: RestartBackoff.first))
+  }
+
   @Test("a server that dies is started again within a tenth of a second")
   func restart() {
     var master = Self.serving()

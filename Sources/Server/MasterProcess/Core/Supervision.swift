@@ -42,6 +42,8 @@ struct Supervision: Equatable, Sendable {
     case resume
     /// An upgrade needs another serving process now, without a delay.
     case replace
+    /// The serving process has handed over a configuration that works. `/readyz` can answer 200 from now on, before `ready` arrives.
+    case configured
     /// The serving process says that it serves.
     case ready
     case ended(ServerEnd)
@@ -85,7 +87,8 @@ struct Supervision: Equatable, Sendable {
   }
 
   private(set) var state = State.idle
-  private(set) var everReady = false
+  /// Until one start has succeeded, the end of the serving process ends the master too.
+  private(set) var hasStarted: Bool = false
   private(set) var restarts = 0
   private var backoff = RestartBackoff()
 
@@ -103,13 +106,17 @@ struct Supervision: Equatable, Sendable {
       return spawn(now: now)
     case .resume:
       guard state == .idle else { return [] }
-      (state, everReady) = (.serving(since: now), true)
+      state = .serving(since: now)
+      hasStarted = true
       return []
     case .replace:
       switch state {
       case .starting, .serving: return spawn(now: now)
       case .idle, .waiting, .stopping, .forcing, .over: return []
       }
+    case .configured:
+      hasStarted = true
+      return []
     case .ready: return becameReady(now: now)
     case .ended(let end): return ended(end, now: now)
     case .signal(let signal): return signalled(signal, now: now)
@@ -127,7 +134,7 @@ struct Supervision: Equatable, Sendable {
   private mutating func becameReady(now: UInt64) -> [Effect] {
     guard case .starting(let since) = state else { return [] }
     state = .serving(since: since)
-    everReady = true
+    hasStarted = true
     return [.releaseUnclaimed, .announceReady]
   }
 
@@ -136,7 +143,7 @@ struct Supervision: Equatable, Sendable {
     switch state {
     case .starting(let since), .serving(let since):
       if end.isCrash { effects.append(.reportCrash(end)) }
-      guard everReady else { return effects + leave(MasterExit.badStart) }
+      guard hasStarted else { return effects + leave(MasterExit.badStart) }
       let wait = backoff.died(lived: now >= since ? now - since : 0)
       restarts += 1
       state = .waiting(until: now + wait)
@@ -145,7 +152,7 @@ struct Supervision: Equatable, Sendable {
       if end.isCrash { effects.append(.reportCrash(end)) }
       switch end {
       case .exited(code: MasterExit.ok): return effects + leave(MasterExit.ok)
-      case .exited(code: MasterExit.badStart) where !everReady: return effects + leave(MasterExit.badStart)
+      case .exited(code: MasterExit.badStart) where !hasStarted: return effects + leave(MasterExit.badStart)
       case .exited, .signalled, .notStarted: return effects + leave(MasterExit.failedCleanup)
       }
     case .forcing: return leave(MasterExit.forced)
