@@ -149,9 +149,10 @@ struct LifecycleSupervisionTests {
       for step in 0..<60 {
         now += random.next() % (12 * Self.second)
         let choices: [Supervision.Event] = [
-          .begin, .ready, .tick, .signal(.reload), .signal(.reopen), .signal(.stop), .ended(Self.crash), .ended(.exited(code: 0)),
+          .begin, .configured, .ready, .tick, .signal(.reload), .signal(.reopen), .signal(.stop), .ended(Self.crash),
+          .ended(.exited(code: 0)),
         ]
-        let event = step == 0 ? .begin : choices[Int(random.next() % 8)]
+        let event = step == 0 ? .begin : choices[Int(random.next() % UInt64(choices.count))]
         if case .ended = event {
           guard running else { continue }
           running = false
