@@ -5,7 +5,7 @@ import unittest
 
 import shares
 from support.corpus import CORPUS
-from support.harness import binary
+from support.harness import binary, full_only
 
 
 @unittest.skipUnless(CORPUS.is_dir(), f"no corpus at {CORPUS}; set TIDEGATE_CORPUS")
@@ -25,5 +25,6 @@ class Corpus(unittest.TestCase):
     def test_nothing_is_unsupported(self):
         self.check("supported")
 
+    @full_only
     def test_sam_translator_pairs(self):
         self.check("pairs")

@@ -10,7 +10,7 @@ import unittest
 
 from support.browser import Browser
 from support.guides import commands
-from support.harness import ROOT, Process, binary, free_port, wait_until
+from support.harness import ROOT, Process, binary, free_port, full_only, wait_until
 from support.mcp_client import sdk
 from support.serverless import Project, get
 
@@ -106,6 +106,7 @@ class Example(unittest.TestCase):
         self.browser.sees("Your new key")
         return self.browser.value("document.getElementById('new-key').textContent")
 
+    @full_only
     def test_a_key_from_the_browser_calls_a_tool_after_its_node_is_killed(self):
         browser = self.browser
         browser.open(self.local("http://api.localhost:8081/portal"))

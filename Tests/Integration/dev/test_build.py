@@ -90,6 +90,7 @@ class PythonDependencies(BuildCase):
         write(self.folder, {"layer/own.py": "VERSION = 'b'"})
         self.assert_body(dev, "2.0 1.0 b 2.9")
 
+    @full_only
     def test_a_failed_installation_is_a_warning_and_is_not_repeated_at_each_edit(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions(), "src/requirements.txt": "absent"})
         self.assertRegex(dev.process.output, "warning: cannot install src/requirements.txt.*absent")
@@ -131,6 +132,7 @@ class NodeDependencies(BuildCase):
         self.environment["NODE_PATH"] = "/usr/share/nodejs"
         self.check_lock_file("yarnpkg", "install")
 
+    @full_only
     def test_a_function_gets_the_sdk_of_its_runtime(self) -> None:
         self.npm.publish("aws-sdk", "2.1.0")
         self.npm.publish("@aws-sdk/client-s3", "3.1.0")

@@ -7,6 +7,7 @@ import threading
 import unittest
 from typing import Any
 
+from support.harness import full_only
 from support.registries import wheel
 from support.serverless import command, template, write
 from test_build import python, versions
@@ -126,6 +127,7 @@ class PythonSources(ProductionCase):
         write(self.folder / "src", {"Pipfile": '[packages]\ntop = "<2"\nnear = "*"'})
         self.assertIn("outdated for top, near", self.build())
 
+    @full_only
     def test_each_alternative_is_tried_without_a_lock(self) -> None:
         self.assert_ships({"pyproject.toml": POETRY + 'top = "^2 || ^4"'}, "2.0")
 

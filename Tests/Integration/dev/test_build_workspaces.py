@@ -202,6 +202,7 @@ class Node(ProductionCase):
         self.assertEqual(self.shipped("index.js"), ["left@1.0.0", "own"])
         self.assertEqual(self.shipped("words/.*"), [])
 
+    @full_only
     def test_local_packages_can_need_each_other(self) -> None:
         files = {"template.yaml": template(Hello=function()), "src/index.js": "", "c/package.json": {"name": "c", "version": "1.0.0"}}
         for name, needed in (("src", "a"), ("a", "b"), ("b", "c")):
@@ -319,6 +320,7 @@ class Node(ProductionCase):
         write(self.folder, {"api/src/index.ts": requiring("words/dist/rare"), "words/src/rare.ts": "export const id: string = 'rare';"})
         self.assertIn("cannot find words/dist/rare; run the build of the package in", dev.get("/hello").body.decode())
 
+    @full_only
     def test_a_bundle_names_a_failed_installation_for_packages_that_its_own_manifest_lacks(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=function(CodeUri="api")), "api/index.ts": requiring("hoisted"),
                           "package.json": {"workspaces": ["api"], "dependencies": {"hoisted": "1"}},
@@ -343,6 +345,7 @@ class Node(ProductionCase):
         self.assertNotIn("??=", next((self.cache / "out").rglob("app.js")).read_text())
         self.assertNotIn("exclude files only", dev.process.output)
 
+    @full_only
     def test_a_service_of_es_modules_runs_with_and_without_its_package_file(self) -> None:
         read = "readFileSync(new URL('../word.txt', import.meta.url), 'utf8')"
         cases = {"shipped.ts": (read, ["package.json"]), "plain.ts": (read, []), "waiting.ts": ("await " + read, []),

@@ -1,4 +1,5 @@
 """`tidegate dev` serves a clone without its author's settings and file system, or names what to supply."""
+from support.harness import full_only
 from support.registries import BuildCase, wheel
 from support.serverless import command, template
 from test_build import python
@@ -59,6 +60,7 @@ class AbsentSettings(BuildCase):
         self.assertIn(b"tow does not exist", dev.get("/slip").body)
         self.assertNotIn("without that layer", dev.process.output)
 
+    @full_only
     def test_fifo_names_an_api_definition_and_an_absent_state_machine_file(self) -> None:
         def queue(name: object) -> object:
             return {"Type": "AWS::SQS::Queue", "Properties": {"FifoQueue": True, "QueueName": name}}
@@ -80,6 +82,7 @@ class AbsentSettings(BuildCase):
         self.assertIn("flow.asl.json does not exist here", dev.process.output)
         self.assertNotIn("the table points", dev.process.output)
 
+    @full_only
     def test_a_table_of_unknown_name_is_created_and_a_failed_queue_is_explained(self) -> None:
         table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "{{resolve:ssm:/shop/users}}"}}
         topic = {"Type": "AWS::SNS::Topic", "Properties": {"KmsMasterKeyId": {"Fn::ImportValue": "key"}}}
@@ -99,6 +102,7 @@ class AbsentSettings(BuildCase):
         self.assertNotIn("News is not created", dev.process.output)
         self.assertIn("501: the queue Jobs is not created, because delay has no value", dev.process.output)
 
+    @full_only
     def test_many_rejected_placeholders_leave_the_usable_one(self) -> None:
         def function(path: str, seconds: str, **route: object) -> object:
             return {"handler": "index.handler", "timeout": seconds, "events": [{"http": {"method": "get", "path": path, **route}}]}

@@ -4,6 +4,7 @@ import re
 import shlex
 import unittest
 
+from support.harness import full_only
 from support.serverless import command, function, template, write
 from test_dev_resources import IDS, TABLE, Case, project, python, resource, sub
 
@@ -85,6 +86,7 @@ class Routes(Case):
 
 
 class Data(Case):
+    @full_only
     def test_a_table_is_defined_outside_the_folder_of_its_template(self) -> None:
         files = {"app/" + name: content for name, content in project({}).items()}
         unnamed = json.dumps({"Resources": {"Devices": {"Type": "AWS::DynamoDB::Table", "Properties": KEY}}})
@@ -94,6 +96,7 @@ class Data(Case):
         self.probe("table('filed').put_item(Item={'k': 1})")
         self.dev.wait_for("created as in db/a.json")
 
+    @full_only
     def test_pools_triggers_and_hand_made_resources(self) -> None:
         triggers = {"UserPool": {"Ref": "Pool"}, "Trigger": ["PreAuthentication", "PostConfirmation"]}
         events = {"In": {"Type": "Cognito", "Properties": triggers}}

@@ -2,6 +2,7 @@
 import json
 import urllib.request
 
+from support.harness import full_only
 from support.registries import PYTHON, BuildCase, wheel
 from support.serverless import proxy_document, template, write
 from test_build import python, versions
@@ -66,6 +67,7 @@ class Templates(BuildCase):
         files = {"cdk.json": {"app": "node app.js"}, "app.js": source, "docs/api.json": document}
         self.assert_body(self.serve(files, "--value", "s3://assets/db37.json=docs/api.json"), "asset", "/prod/a")
 
+    @full_only
     def test_outputs_and_the_names_of_functions_and_tables_join_templates(self) -> None:
         named = {"Fn::Sub": "arn:aws:lambda:${AWS::Region}:${AWS::AccountId}:function:named"}
         dev = self.serve({

@@ -1,6 +1,7 @@
 """`tidegate dev` names the cause of a failure where a nearer symptom would mislead."""
 import unittest
 
+from support.harness import full_only
 from support.registries import PYTHON, BuildCase, wheel
 from support.serverless import command, template, write
 from test_build import python
@@ -244,6 +245,7 @@ USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties"
 
 
 class Blame(BuildCase):
+    @full_only
     def test_hints_tell_similar_failures_apart(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "elder", "1.0", code=ELDER)

@@ -1,6 +1,7 @@
 """`tidegate dev` traces a failure back to the variable, file or response that caused it, and its step removes the failure."""
 import unittest
 
+from support.harness import full_only
 from support.registries import BuildCase
 from support.serverless import Dev, template, write
 from test_build import python
@@ -78,6 +79,7 @@ def handler(event, context):
 
 
 class Causes(BuildCase):
+    @full_only
     def test_steps_name_the_input_at_fault_and_remove_the_failure(self) -> None:
         variables = {"DB_HOST": {"Fn::GetAtt": ["Database", "Endpoint.Address"]}}
         stack = template(Hello=python(Timeout=60, MemorySize=512, Environment={"Variables": variables}),

@@ -41,6 +41,7 @@ class Packaging(BuildCase):
         self.assertRegex(dev.process.output, "need numpy<2.*\n.*with another version of top.*is the one you mean.*\n.*without json")
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
+    @full_only
     def test_a_frozen_list_keeps_major_versions_and_loses_the_paths_of_conda(self) -> None:
         for name, version in (("top", "1.1"), ("top", "2.0"), ("near", "1.0")):
             wheel(self.wheels, name, version)
@@ -110,6 +111,7 @@ class Packaging(BuildCase):
             self.assert_body(dev, "2.0")
             self.assertIn("a download failed, so src/requirements.txt may have other versions", dev.process.output)
 
+    @full_only
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_a_list_that_is_added_to_old_code_gets_the_releases_of_that_code(self) -> None:
         self.use_uv()
@@ -193,6 +195,7 @@ class Packaging(BuildCase):
             write(self.folder, {"src/index.py": f"def handler(*_): return dict(statusCode=200, body='{word}')"})
             self.assert_body(dev, word)
 
+    @full_only
     def test_the_requirements_plug_in_prefers_a_pipfile(self) -> None:
         self.use_any_installer()
         for version, settings in (("1.0", {"usePipenv": False}), ("2.0", {})):
@@ -236,6 +239,7 @@ class Packaging(BuildCase):
         self.assert_body(dev, "2.0", "/new")
         self.assertIn("needs urllib3<2", dev.process.output)
 
+    @full_only
     def test_a_failed_import_of_a_cdk_application_names_the_requirement(self):
         folder = self.project({"cdk.json": {"app": "python app.py"}, "stacks/api.py": "import table", "stacks/table.py": ""})
         subprocess.run([PYTHON, "-m", "venv", "--without-pip", folder / ".venv"], check=True)
@@ -261,6 +265,7 @@ class Packaging(BuildCase):
         write(folder, {"app.py": "import os; raise ValueError(os.environ['KIND'])"})
         self.assertIn("failed: KeyError", command("dev", "--listen", "0.0.0.0:3000", folder=folder, environment=self.environment).stderr)
 
+    @full_only
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_other_releases_are_not_tried_if_a_pinned_cdk_refuses_the_application(self) -> None:
         self.use_uv()
@@ -273,6 +278,7 @@ class Packaging(BuildCase):
             self.assertEqual("other releases" in error, retries, error)
             self.assertIn("failed: RuntimeError: no; app.py:1", error.split("other releases")[0])
 
+    @full_only
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_other_releases_are_not_tried_for_a_mistake_in_a_cdk_application(self) -> None:
         self.use_uv()
@@ -287,6 +293,7 @@ class Packaging(BuildCase):
             self.assertEqual("other releases" in error, retries, error)
             self.assertIn("app.py:2", error.splitlines()[-1])
 
+    @full_only
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_zappa_on_a_retired_python_gets_releases_that_still_ran_on_it(self) -> None:
         self.use_uv()
@@ -296,6 +303,7 @@ class Packaging(BuildCase):
             folder = self.project({"zappa_settings.json": {"dev": {"runtime": runtime}}, "boto3.py": ""})
             self.assertIn(text, command("dev", folder=folder, environment=self.environment).stderr)
 
+    @full_only
     def test_the_cdk_is_installed_from_any_list_of_requirements(self) -> None:
         wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")
         folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": "import aws_cdk_core",
@@ -318,6 +326,7 @@ class Packaging(BuildCase):
         self.assert_body(dev, "ok")
         self.assertIn(f"--value {layer}=FOLDER", dev.process.output)
 
+    @full_only
     def test_a_workspace_is_installed_outside_the_project_and_its_packages_stay_editable(self):
         for version in ("1.0.0", "2.0.0"):
             self.npm.publish("left", version)

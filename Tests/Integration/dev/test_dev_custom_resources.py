@@ -3,6 +3,7 @@ import json
 import re
 import unittest
 
+from support.harness import full_only
 from support.serverless import Project, function, write
 from test_dev_obstacles import service
 from test_dev_resources import IDS, PROBE, TABLE, Case, project, resource, sub
@@ -57,6 +58,7 @@ class CustomResources(Case):
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
             self.assertEqual(self.probe("[each['Size'] for each in aws('s3').list_objects_v2(Bucket=env['Bucket'])['Contents']]"), [3, 5])
 
+    @full_only
     def test_the_assets_of_an_existing_cdk_out_are_uploaded_without_their_function(self) -> None:
         files = project(Bucket=resource("S3::Bucket"))
         stack = files.pop("template.yaml")
@@ -69,6 +71,7 @@ class CustomResources(Case):
             self.assertEqual(self.probe("aws('s3').head_object(Bucket=env['Bucket'], Key='a.txt')['ContentLength']"), 4, dev.process.output)
             self.assertIn("Lost does not run;", dev.process.output)
 
+    @full_only
     def test_the_folders_of_s3_sync_are_uploaded_if_they_are_in_the_project(self) -> None:
         outside = self.enterContext(Project({"other.txt": ""}))
         folders = [{"bucketName": "files", "localDir": folder} for folder in ("data", str(outside), "linked", "absent")]

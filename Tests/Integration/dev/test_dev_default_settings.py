@@ -13,6 +13,7 @@ class DefaultSettings(BuildCase):
         self.assertEqual(done.returncode, 1, done.stderr)
         return done.stderr
 
+    @full_only
     def test_chalice_runs_with_the_table_of_a_template_in_its_settings_folder(self) -> None:
         self.environment |= WITH_CHALICE
         table = {"Type": "AWS::DynamoDB::Table", "Properties": {

@@ -2,6 +2,7 @@
 import json
 import unittest
 
+from support.harness import full_only
 from support.registries import BuildCase, wheel
 from support.serverless import command, template
 from test_build import python
@@ -414,6 +415,7 @@ VARIABLE_STEPS: dict[str, str] = {
 
 
 class Evidence(BuildCase):
+    @full_only
     def test_steps_name_what_is_at_fault_and_no_variable_that_is_not(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "shelf", "3.1", code=SHELF)

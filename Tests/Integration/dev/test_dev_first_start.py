@@ -17,6 +17,7 @@ def zappa(word: str) -> str:
 
 
 class Samples(BuildCase):
+    @full_only
     def test_zappa_uses_the_sample_until_the_settings_exist(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         files = {"zappa_settings.json.example": zappa("sample"), "shop.py": FLASK}
@@ -80,6 +81,7 @@ def build_wheel(folder, *others):
         lists = {"src/requirements.txt": f"-i {self.npm.url}\n-r more.txt", "src/more.txt": f"--index-url={self.npm.url}/\ntop"}
         self.assert_body(self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("top")} | lists), "1.0")
 
+    @full_only
     @unittest.skipUnless(clones.UV.exists(), "needs uv; run `ops/setup test`")
     def test_only_packages_with_invalid_or_foreign_wheels_are_upgraded_or_left_out(self) -> None:
         self.use_uv()
@@ -100,6 +102,7 @@ def build_wheel(folder, *others):
             self.assertNotIn("another version of dock", dev.process.output)
             dev.wait_for("seem to be for macOS, so they are left out: dock, menus;")
 
+    @full_only
     def test_npm_does_not_wait_for_an_unreachable_registry(self) -> None:
         self.npm.publish("left", "1.0.0")
         closed = f"http://127.0.0.1:{free_port()}"
@@ -116,6 +119,7 @@ def build_wheel(folder, *others):
             for text in (f"npm cannot reach {closed if replaces else locked or closed};", "--offline"):
                 self.assertEqual(text in dev.process.output, status == 500, dev.process.output)
 
+    @full_only
     def test_scopes_on_unreachable_registries_are_not_waited_for(self) -> None:
         closed = self.environment["npm_config_registry"] = f"http://127.0.0.1:{free_port()}"
         dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("left"),

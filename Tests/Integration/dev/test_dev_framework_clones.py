@@ -104,6 +104,7 @@ class Clones(BuildCase):
             done = command("invoke", name, folder=folder, environment=self.environment)
             self.assertIn(text, done.stdout, done.stderr)
 
+    @full_only
     def test_the_outdir_of_a_cdk_application_is_replaced(self) -> None:
         program = "const { outdir } = new (require('./core/lib/app.js').App)({outdir: 'cdk.out'});"
         program += STACKS.replace("env.CDK_OUTDIR", "outdir")
@@ -123,6 +124,7 @@ class Clones(BuildCase):
         write(self.folder, {"far/one.py": "WORD = 'edited'"})
         self.assert_body(dev, "aedited1.0")
 
+    @full_only
     def test_stacks_share_an_api_and_parameters_and_may_name_their_functions_alike(self) -> None:
         folder = self.project({"cdk.json": {"app": "node app.js"}, "app.js": STACKS, "orders/index.js": returning("orders"),
                                "users/index.js": "exports.handler = async () => ({statusCode: 200, body: process.env.WORD});"})
@@ -130,6 +132,7 @@ class Clones(BuildCase):
             self.assert_body(dev, "given strong stored", "/live/users")
             self.assertEqual(get(dev.port + 1, "/", host="localhost").body, b"orders")
 
+    @full_only
     def test_the_cdk_finds_the_name_of_a_secret_in_its_arn(self) -> None:
         parts = {"Fn::Split": ["-", {"Fn::Select": [6, {"Fn::Split": [":", {"Ref": "Login0D193C99"}]}]}]}
         name = {"Fn::Join": ["-", [{"Fn::Select": [index, parts]} for index in (0, 1)]]}
@@ -145,6 +148,7 @@ class Clones(BuildCase):
         self.assertEqual(dev.get("/hello").status, 500)
         dev.wait_for("can mean my-shop-Login0D193C99 or my-shop-Second1A2B3C4D")
 
+    @full_only
     def test_a_failure_of_the_tool_is_traced_to_a_response_of_the_local_aws_server(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "aws_cdk", "2.0")
@@ -159,6 +163,7 @@ class Clones(BuildCase):
                               "jsii-runtime.js": "console.error('!! old Node !!'); console.error('the cause'); process.exit(1);"})
         self.assertIn("exit code 1: the cause", error)
 
+    @full_only
     def test_django_accepts_the_local_address(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, **DJANGO})
@@ -175,6 +180,7 @@ class Clones(BuildCase):
         folder = self.project({"zappa_settings.json": {"dev": {"app_function": "shop:app", "project_name": "shop"}}})
         self.assertIn("correct it to MODULE.NAME, such as shop.app", command("dev", folder=folder, environment=self.environment).stderr)
 
+    @full_only
     def test_a_zappa_stage_for_python_2_runs_on_the_python_of_the_active_environment(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         stage = {"app_function": "shop.app", "project_name": "shop", "runtime": "python2.7"}
@@ -203,6 +209,7 @@ class Clones(BuildCase):
         with Dev(self.project(files), "--env", "FIRST=given", environment=self.environment) as dev:
             self.assert_body(dev, "given-kept", "/api/given-kept")
 
+    @full_only
     def test_a_chalice_application_runs_from_a_package_with_a_warning(self) -> None:
         self.environment |= WITH_CHALICE
         code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
@@ -212,6 +219,7 @@ class Clones(BuildCase):
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("Chalice does not deploy the package app", dev.process.output)
 
+    @full_only
     def test_an_application_runs_although_chalice_cannot_derive_its_policy(self) -> None:
         code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
         code += "try:\n import chalice.analyzer\n chalice.analyzer.SymbolTableTypeInfer.visit_Return = None\nexcept ImportError: pass"
@@ -220,6 +228,7 @@ class Clones(BuildCase):
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("cannot derive an IAM policy", dev.process.output)
 
+    @full_only
     def test_chalice_runs_without_the_policy_of_a_role_but_not_without_that_of_its_api(self) -> None:
         self.environment |= WITH_CHALICE
         settings = {"version": "2.0", "app_name": "shop", "autogen_policy": False}
@@ -233,6 +242,7 @@ class Clones(BuildCase):
         protected = settings | {"api_gateway_policy_file": "callers.json"}
         self.assertIn("callers.json", self.failure(code | {".chalice/config.json": protected}).splitlines()[-1])
 
+    @full_only
     def test_a_cdk_script_is_told_to_import_without_the_names_of_its_folders(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "aws_cdk", "2.0")
@@ -242,6 +252,7 @@ class Clones(BuildCase):
         files["cdk/app.py"] = "def stack(name): pass\nstack(title=1)"
         self.assertIn("agree with `def stack(name)", self.failure(files).splitlines()[-1])
 
+    @full_only
     def test_a_cdk_script_in_a_subfolder_imports_from_the_project(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "aws_cdk", "2.0")
@@ -252,6 +263,7 @@ class Clones(BuildCase):
         self.assertIn("failed: ValueError: it was imported", followed.stderr)
         self.assertIn("failed: ValueError: it was imported", self.failure(files | {"pyproject.toml": "[build-system]"}))
 
+    @full_only
     def test_an_application_behind_serverless_wsgi_gets_the_stage_that_its_address_has(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "serverless_wsgi", "3.0", code=ADAPTER)

@@ -3,6 +3,7 @@ import json
 import socket
 import unittest
 
+from support.harness import full_only
 from support.registries import BuildCase, wheel
 from support.serverless import command, function, template
 from test_build import python
@@ -100,6 +101,7 @@ class Hints(BuildCase):
             dev.get("/hello", fields=[("case", "reported"), ("error", error)])
             dev.wait_for(text)
 
+    @full_only
     def test_node_functions_get_hints(self) -> None:
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))

@@ -2,6 +2,7 @@
 import json
 import unittest
 
+from support.harness import full_only
 from support.registries import BuildCase, wheel
 from support.serverless import Dev, command, function, template
 from test_build import python
@@ -52,6 +53,7 @@ def handler(event, context):
 
 
 class NearMisses(BuildCase):
+    @full_only
     def test_steps_name_what_is_meant(self) -> None:
         variables = {"STORE_URL": "store://ada:hunter2@db.invalid/shop"}
         stack = template(Hello=python(Timeout=60, MemorySize=512, Environment={"Variables": variables}),
@@ -92,6 +94,7 @@ class NearMisses(BuildCase):
             self.assertIn(f"did you mean AWS::{name}?", output)
         self.assertNotRegex(output, "AWS::SNS|AWS::SQS|Lambda::Version| 501: ")
 
+    @full_only
     def test_repeated_sections_are_to_be_merged(self) -> None:
         texts = {"template.yaml": json.dumps(template(Hello=python()))[:-1] + ', "Resources": {"A": {"Type": "AWS::SQS::Queue"}}}',
                  "serverless.yml": json.dumps(service())[:-1] + ', "resources": {"Resources": {}, "Resources": {}}}'}
@@ -99,6 +102,7 @@ class NearMisses(BuildCase):
             done = command("dev", name, folder=self.project({name: text}), environment=self.environment)
             self.assertRegex(done.stderr, "Resources`? appears twice; merge the two into one")
 
+    @full_only
     def test_steps_for_a_wrong_wsgi_handler_and_for_the_packages_of_given_code(self) -> None:
         functions = {name: {"handler": handler, "events": [{"httpApi": "GET /" + name}]}
                      for name, handler in (("web", "wsgi.handler.handler"), ("given", "main.handler"))}

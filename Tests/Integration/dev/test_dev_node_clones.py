@@ -1,4 +1,5 @@
 """Fresh clones of Node.js and TypeScript projects under `tidegate dev`."""
+from support.harness import full_only
 from support.registries import BuildCase
 from support.serverless import command, function, returning, template, write
 
@@ -56,6 +57,7 @@ class NodeClones(BuildCase):
         dev.wait_for("dist/apps/shop/main.js does not exist, so apps/shop/src/main.ts is bundled in its place")
         self.assertIn("build/hello does not exist", command("build", folder=self.folder, environment=self.environment).stderr)
 
+    @full_only
     def test_a_broken_development_package_blocks_only_the_code_that_imports_it(self) -> None:
         self.npm.publish("left", "1.0.0")
         self.npm.publish("linter", "1.0.0")
@@ -102,6 +104,7 @@ class NodeClones(BuildCase):
         self.assertEqual(dev.get("/wrong").status, 501)
         self.assertIn("run webpack", command("build", folder=self.folder, environment=self.environment).stderr)
 
+    @full_only
     def test_an_unbuilt_layer_is_bundled_with_its_packages(self) -> None:
         self.npm.publish("left", "1.0.0")
         layers = {name: {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": path}}
@@ -140,6 +143,7 @@ class NodeClones(BuildCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("words has no dist/index.js; run that package's build", done.stderr)
 
+    @full_only
     def test_a_failed_import_gets_the_step_for_its_cause(self) -> None:
         steps = {"listed": "package.json lists it", "tool": "move tool from devDependencies", "sdk": "could not be installed",
                  "old": "Lambda has only @aws-sdk/* since nodejs18.x", "partial": "node_modules is incomplete; delete"}

@@ -43,6 +43,7 @@ class Parts(BuildCase):
         self.assertRegex(done.stderr, "tidegate: .*config.json")
         self.assertNotIn("is served", done.stderr)
 
+    @full_only
     def test_an_application_that_cannot_load_does_not_stop_its_sibling(self) -> None:
         tools = self.cache / "tools"
         subprocess.run([PYTHON, "-m", "venv", "--without-pip", tools], check=True)

@@ -75,6 +75,7 @@ class Case(unittest.TestCase):
 
 
 class ScheduleGroups(Case):
+    @full_only
     def test_a_function_finds_the_declared_groups(self):
         kind = "Scheduler::ScheduleGroup"
         self.serve(project({"ARN": sub("${Plain.Arn}")}, Named=resource(kind, Name="expiry"), Plain=resource(kind)))
@@ -135,6 +136,7 @@ class Resources(Case):
         with self.start("--reset"):
             self.assertEqual(self.probe(f"{IDS}, table().key_schema[0]['AttributeName']"), [[], "other"])
 
+    @full_only
     def test_a_server_that_is_killed_comes_back_with_what_it_saved(self):
         dev = self.serve(project(Table=TABLE))
         self.probe("table().put_item(Item={'id': 'saved-item'})")
@@ -146,6 +148,7 @@ class Resources(Case):
         dev.wait_for("server ended")
         self.assertEqual(self.probe(IDS), ["saved-item"])
 
+    @full_only
     def test_undeclared_resources_are_named_and_can_be_supplied(self):
         files = {**project(), "extra.yaml": template(Extra=resource("Serverless::SimpleTable", TableName="extra"))}
         dev = self.serve(files, "--resources", "extra.yaml", "--setup", "exit 3",
@@ -175,6 +178,7 @@ class Resources(Case):
                        env={**keys, "AWS_EC2_METADATA_DISABLED": "true"}, check=True, capture_output=True)
         self.assertEqual(self.probe("table('people').item_count"), 0)
 
+    @full_only
     def test_code_for_dynamodb_local_gets_its_table_if_the_key_is_unambiguous(self) -> None:
         model = "table.get_item(Key={'owner': a, 'number': b})\nkey = {'id': a}\nother.get_item(Key=key)"
         mapped = "class Sale(Model):\n day = Text(range_key=True)\n shop = Text(hash_key=True, attr_name='PK')"
@@ -192,6 +196,7 @@ class Resources(Case):
         write(self.folder, project(Table=TABLE))
         self.assertIn("ResourceNotFound", self.probe("table('misspelled').put_item(Item={'id': 'a'})", 500))
 
+    @full_only
     def test_a_signed_request_of_node_to_an_absent_emulator_reaches_the_local_server(self) -> None:
         code = """const call = (port, authorization, host = '127.0.0.1') => new Promise((done) => require('http').request(
               {host, port, method: 'POST', headers: {authorization, 'x-amz-target': 'DynamoDB_20120810.ListTables'}},
@@ -203,6 +208,7 @@ class Resources(Case):
         dev = self.serve(project(Table=TABLE, Hello=function(InlineCode=code, MemorySize=512, Timeout=60)))
         self.assertEqual(json.loads(dev.get("/hello").body), [200, "ECONNREFUSED", 418, 200])
 
+    @full_only
     def test_code_in_a_bucket_a_layer_of_a_sibling_and_a_function_url_are_local(self) -> None:
         files = project({"URL": {"Fn::GetAtt": ["OrdersUrl", "FunctionUrl"]}})
         layer = {**resource("Serverless::LayerVersion", ContentUri="shared"), "Metadata": {"BuildMethod": "python3.11"}}
@@ -222,6 +228,7 @@ class Resources(Case):
         self.assertEqual(dev.get("/probe", [("Content-Type", "text/plain")], "POST", b"{}['x' * 600_000]").status, 500)
         self.assertEqual(self.probe("os.getpid()"), process)
 
+    @full_only
     def test_a_service_integration_and_invoke_use_the_same_table(self):
         request = sub('{"TableName": "${Table}", "Item": {"id": {"S": "direct"}}}')
         integration = {"type": "aws", "httpMethod": "POST", "uri": "arn:aws:apigateway:us-east-1:dynamodb:action/PutItem",

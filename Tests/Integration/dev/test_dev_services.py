@@ -2,7 +2,7 @@
 import base64
 import json
 
-from support.harness import wait_until
+from support.harness import full_only, wait_until
 from support.serverless import template
 from test_dev_resources import TABLE, Case, project, python, resource, sub
 
@@ -68,6 +68,7 @@ RESOURCES = {
 
 
 class LocalServices(Case):
+    @full_only
     def test_services_follow_aws(self):
         self.serve(project(**RESOURCES))
         for check in (self.check_storage, self.check_resources, self.check_users, self.check_state_machines, self.check_extensions,

@@ -5,7 +5,7 @@ import shlex
 import shutil
 import venv
 
-from support.harness import ROOT
+from support.harness import ROOT, full_only
 from support.registries import BuildCase, wheel
 from support.serverless import Project, command, function, template
 from test_build import python
@@ -51,6 +51,7 @@ visits.query(KeyConditionExpression=Key("page").eq(b))
 
 
 class InferredKeys(Case):
+    @full_only
     def test_a_table_gets_its_own_key_and_a_replaced_item_is_reported(self):
         dev = self.serve(project() | {"calls.py": CALLS})
         self.probe("[table('orders').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
@@ -86,6 +87,7 @@ class InferredKeys(Case):
 
 
 class Advice(Case):
+    @full_only
     def test_the_command_for_a_table_has_its_whole_key(self):
         dev = self.serve(project() | {"models.py": MODELS, "calls.py": "key = {'a': a, 'b': b}\ntable.get_item(Key=key)\n" * 2})
         key = "KeySchema=[dict(AttributeName='id', KeyType='HASH')], AttributeDefinitions=[dict(AttributeName='id', AttributeType='S')]"
@@ -116,6 +118,7 @@ class Advice(Case):
         self.probe("table('pets').put_item(Item={'id': 'a', 'age': 3})")
         self.assertEqual(self.probe(query), 1)
 
+    @full_only
     def test_what_differs_from_a_deployment_is_named(self):
         schema = {"TableName": "counters", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "BillingMode": "PAY_PER_REQUEST",
                   "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}
@@ -133,6 +136,7 @@ class Advice(Case):
         with self.start(*shlex.split(re.findall("this script writes, start with (.*)", dev.process.output)[0])):
             self.assertEqual(self.probe("table('counters').scan()['Count']"), 1)
 
+    @full_only
     def test_the_local_reply_for_the_public_address_has_a_warning(self):
         dev = self.serve(project())
         self.assertEqual(self.probe("fetch(env['AWS_ENDPOINT_URL'], headers={'Host': 'checkip.amazonaws.com'})"), "127.0.0.1\n")
@@ -140,6 +144,7 @@ class Advice(Case):
 
 
 class FirstCalls(Case):
+    @full_only
     def test_the_printed_command_for_a_user_has_the_scopes(self):
         files = project(Pool=resource("Cognito::UserPool"), Client=resource("Cognito::UserPoolClient", UserPoolId={"Ref": "Pool"}))
         files["template.yaml"]["Globals"] = {"HttpApi": {"Auth": {"DefaultAuthorizer": "Users", "Authorizers": {"Users": {
@@ -152,6 +157,7 @@ class FirstCalls(Case):
             fields = [("Content-Type", "text/plain"), ("Authorization", "Bearer " + token)]
             self.assertEqual(dev.get("/probe", fields, "POST", b"1").status, status)
 
+    @full_only
     def test_a_false_condition_is_named(self):
         stack = template(Hello=python(), Present=TABLE, Absent=TABLE | {"Condition": "Both"}, Off=python("/off") | {"Condition": "Europe"})
         stack["Parameters"] = {"Stage": {"Type": "String", "Default": "dev"}}
@@ -162,6 +168,7 @@ class FirstCalls(Case):
         self.assertIn("its condition Europe is false: Off;", output)
         self.assertNotIn("not part of an API", output)
 
+    @full_only
     def test_the_server_starts_with_a_function_that_has_a_client(self):
         # Without its Python, the server reports each start.
         for service, starts in (("lambda", False), ("s3", True)):
@@ -183,6 +190,7 @@ class FirstCalls(Case):
         self.serve(project() | {"src/probe.py": SILENT_SERVER})
         self.assertEqual(self.probe(""), [1, 0])
 
+    @full_only
     def test_hints_name_the_script_the_layer_and_the_edit(self):
         steps = {"boto3.client('dynamodb').scan(TableName=os.environ['Items'])['Items'][0]":
                  "--setup 'python3 scripts/seed.py' or 'bash scripts/seed.sh'\n",
@@ -212,6 +220,7 @@ class Outputs(Case):
         self.assertEqual(self.probe(IDS), ["<a&b>"], self.dev.process.output)
         self.assertIn("does not exist; `dev` serves shop", self.probe("aws('cloudformation').describe_stacks(StackName='shpo')", 500))
 
+    @full_only
     def test_a_secret_is_found_by_the_arn_that_it_has_in_another_account(self):
         self.serve(project(Table=TABLE))
         self.probe("[aws('secretsmanager').create_secret(Name=each, SecretString='b')['Name'] for each in ('a', 'a-Qx1Zpw')]")
@@ -222,6 +231,7 @@ class Outputs(Case):
 
 
 class Packages(BuildCase):
+    @full_only
     def test_only_lambda_python_gets_the_packages_of_the_functions(self):
         self.use_any_installer()
         wheel(self.wheels, "boto3", "1.99")
@@ -234,6 +244,7 @@ class Packages(BuildCase):
         self.assertEqual(set(re.findall(r"(\w+) got 3.1 src", dev.process.output)), {"first", "fourth"})
         self.assertEqual(dev.process.output.count("write --setup 'lambda-python SCRIPT'"), 1)
 
+    @full_only
     def test_python_stands_for_python3(self):
         if shutil.which("python", path="/usr/bin:/bin"):
             self.skipTest("this system has `python`")
@@ -242,6 +253,7 @@ class Packages(BuildCase):
         dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": ""}, "--setup", "python -c 'print(6 * 7, True)'")
         self.assertIn("42 True", dev.process.output)
 
+    @full_only
     def test_a_command_gets_the_aws_cli_if_the_machine_lacks_it(self):
         if shutil.which("aws", path="/usr/bin:/bin"):
             self.skipTest("this system has `aws`")
@@ -255,6 +267,7 @@ class Packages(BuildCase):
         dev = self.serve(files, "--setup", "sh 'set up.sh'")
         self.assertIn('"Value": "http://127.0.0.1:9/b"', dev.process.output)
 
+    @full_only
     def test_a_script_gets_boto3_unless_it_has_its_own(self):
         wheel(self.wheels, "boto3", "1.99")
         venv.create(self.cache / "bare", symlinks=True)

@@ -2,7 +2,7 @@
 import json
 import unittest
 
-from support.harness import free_port
+from support.harness import free_port, full_only
 from support.serverless import Dev, Project, command, get, node_settings, returning, write
 from test_dev_resources import Case, project, resource
 
@@ -60,6 +60,7 @@ class AddedRoutes(unittest.TestCase):
                 write(folder, {"shop/index.js": returning("edited")})
                 self.assertEqual(dev.get("/dev/hello").body, b"edited")
 
+    @full_only
     def test_they_stay_apart_if_a_function_or_a_path_variable_would_be_ambiguous(self) -> None:
         def named(path: str, name: str) -> dict[str, object]:
             return {"handler": "index.handler", "name": name, "events": [{"http": "GET " + path}]}

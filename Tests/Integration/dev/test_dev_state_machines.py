@@ -1,7 +1,7 @@
 """The state machines and routes of the plug-in serverless-step-functions."""
 import json
 
-from support.harness import wait_until
+from support.harness import full_only, wait_until
 from support.serverless import command, write
 from test_dev_obstacles import HANDLER, service
 from test_dev_resources import IDS, TABLE, Case, resource
@@ -35,6 +35,7 @@ def project(**machines: object) -> dict[str, object]:
 
 
 class SAMStateMachines(Case):
+    @full_only
     def test_a_rule_among_the_events_starts_an_execution(self) -> None:
         write_item = {"Type": "Task", "Resource": "arn:aws:states:::dynamodb:putItem", "End": True,
                       "Parameters": {"TableName": "${Name}", "Item": {"id": {"S.$": "$.detail.id"}}}}
@@ -107,6 +108,7 @@ class PluginStateMachines(Case):
         for warning in ("`notifications` is not a key", "`schedule` event of the state machine slow is not supported"):
             self.assertIn(warning, dev.process.output)
 
+    @full_only
     def test_unusable_state_machines_are_reported_and_spare_the_functions(self) -> None:
         dev = self.serve(project(old=DEFINITION, absent="${file(absent.yml)}",
                                  flat={"definition": DEFINITION, "events": [{"http": None, "path": "a"}]},
@@ -115,6 +117,7 @@ class PluginStateMachines(Case):
         for message in ("old must be a map with", "absent.yml", "indent them", "`events` is not a key"):
             self.assertIn(message, dev.process.output)
 
+    @full_only
     def test_a_mistake_blocks_only_its_own_routes(self) -> None:
         slips = {"action": {"action": [1]}, "verb": {"method": "pots"}, "bare": {"method": None}, "guard": {"authorizer": "absent"},
                  "key": {"private": "maybe"}, "twice": {"private": True}, "blank": {"authorizer": {"type": "CUSTOM", "authorizerId": ""}}}
@@ -166,6 +169,7 @@ class PluginStateMachines(Case):
         self.assertRegex(dev.process.output, "501: .*sayit is not one of")
         self.assertNotIn("--value", dev.process.output)
 
+    @full_only
     def test_text_is_substituted_as_the_plugin_does(self) -> None:
         def machine(path: str, result: object) -> object:
             definition = {"StartAt": "a", "States": {"a": {"Type": "Pass", "Result": result, "End": True}}}
@@ -183,6 +187,7 @@ class PluginStateMachines(Case):
         self.serve(project(one={"definition": DEFINITION, "events": [route("run"), {"private": True}]}))
         self.post("run", status=501)
 
+    @full_only
     def test_a_string_with_a_pseudo_parameter_may_have_quotes(self) -> None:
         definition = {"StartAt": "a", "States": {"a": {"Type": "Pass", "Result": 'in "#{AWS::Partition}"', "End": True}}}
         self.serve(project(one={"type": "EXPRESS", "definition": definition, "events": [route("run", **WAITING)]}))

@@ -1,6 +1,7 @@
 """The steps of `tidegate dev` come from what a call shows, and name its first obstacle."""
 import socket
 
+from support.harness import full_only
 from support.registries import BuildCase
 from support.serverless import command, template
 from test_build import python
@@ -162,6 +163,7 @@ class ObservedSteps(BuildCase):
             command("invoke", "Hello", "--payload", event, folder=self.folder, environment=self.environment)
             dev.wait_for(text)
 
+    @full_only
     def test_unrelated_definitions_and_errors_are_ignored(self) -> None:
         stack = template(Hello=function("/{case}"), Other=function("/other", Handler="other.run"))
         dev = self.serve({"template.yaml": stack, "src/index.py": HAND_MADE, "lib/other.py": "def run(event, context): pass"})
@@ -173,6 +175,7 @@ class ObservedSteps(BuildCase):
             dev.wait_for(text)
         self.assertNotIn("KeyError: 'note'", dev.process.output)
 
+    @full_only
     def test_a_definition_counts_only_with_the_name_or_the_key_of_the_table(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=function("/{table}")), "src/index.py": WRITER % "NAME"})
         self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 502)
@@ -183,6 +186,7 @@ class ObservedSteps(BuildCase):
         (self.folder / "create.py").write_text(WRITER % "")
         self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 200)
 
+    @full_only
     def test_a_key_belongs_to_the_table_that_its_variable_names(self) -> None:
         stack = template(Hello=function("/{table}", Environment={"Variables": {"INKS": "paints"}}))
         code = "import os\n" + (WRITER % "NAME").replace('"inks"', 'os.environ["INKS"]')
@@ -194,6 +198,7 @@ class ObservedSteps(BuildCase):
             (self.folder / "other.py").write_text(f"db.Table({name}).get_item(Key={{'id': 1}})")
             self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, status, name)
 
+    @full_only
     def test_steps_for_absent_tables_have_the_near_name_or_the_key_of_the_call(self) -> None:
         stack = template(Hello=function("/{case}"), Users={"Type": "AWS::Serverless::SimpleTable"},
                          Other=function("/other", Environment={"Variables": {"A": {"Ref": "Usres"}}}))

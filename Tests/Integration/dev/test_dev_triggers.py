@@ -5,7 +5,7 @@ import subprocess
 from datetime import UTC, datetime, timedelta
 
 from support.event_sources import Puppet, failures
-from support.harness import ROOT, Process, binary, wait_until
+from support.harness import ROOT, Process, binary, full_only, wait_until
 from support.serverless import Project, function, write
 from test_dev_resources import PROBE, Case, project, resource
 
@@ -51,6 +51,7 @@ class Workers(Case):
         self.assertEqual([len(events) for events in puppet.events.values()], [1] * 4)
         self.assertNotRegex(dev.process.output, "missing:|not supported|the trigger|cannot create|sends no events")
 
+    @full_only
     def test_a_reported_message_is_failed_in_the_terminal_and_in_tail(self):
         puppet = self.enterContext(Puppet())
         puppet.behavior[queue := "arn:aws:sqs:us-east-1:000000000000:jobs"] = lambda event: failures(event["Records"])
@@ -67,6 +68,7 @@ class Workers(Case):
     def test_sam_events(self):
         self.check(project(Worker=function(Events=sam_events()), **sources()))
 
+    @full_only
     def test_the_resources_that_the_cdk_generates(self):
         files, worker = project(Worker=function(Events={}), **sources()), ref("Worker.Arn")
         notification = {"LambdaFunctionArn": worker, "Events": ["s3:ObjectCreated:*"], "Filter": {"Key": {"FilterRules": IMAGES}}}
@@ -78,6 +80,7 @@ class Workers(Case):
             "Mapping": resource("Lambda::EventSourceMapping", FunctionName=ref("Worker"), EventSourceArn=ref("Table.StreamArn"), **STREAM)}
         self.check(files)
 
+    @full_only
     def test_serverless_yml(self):
         events = [{"s3": {"bucket": "photos", "rules": [{"suffix": ".png"}]}}, {"sns": {"topicName": "news", "filterPolicy": POLICY}},
                   {"eventBridge": {"eventBus": "shop", "pattern": PATTERN}},
@@ -88,6 +91,7 @@ class Workers(Case):
                    "functions": {"probe": probe, "worker": {"handler": "src/index.handler", "events": events}}}
         self.check({"serverless.yml": service, "src/probe.py": PROBE})
 
+    @full_only
     def test_buckets_that_the_template_does_not_declare(self) -> None:
         def worker(name: str, bucket: str, **settings: object) -> dict[str, object]:
             return {"name": name, "handler": "src/index.handler", "events": [{"s3": {"bucket": bucket, "existing": True, **settings}}]}
@@ -126,6 +130,7 @@ class Workers(Case):
                 puppet.wait(stream, number)
         self.assertEqual(puppet.values(stream), [1, 2])
 
+    @full_only
     def test_schedules_that_code_creates_and_a_queue_with_its_authors_account(self):
         puppet, queue = self.enterContext(Puppet()), "arn:aws:sqs:us-east-1:123456789012:jobs"
         worker = function(FunctionName="worker", Events={"In": {"Type": "SQS", "Properties": {"Queue": queue}}})

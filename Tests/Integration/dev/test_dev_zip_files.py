@@ -2,6 +2,7 @@
 import io
 import zipfile
 
+from support.harness import full_only
 from support.registries import BuildCase
 from support.serverless import function, template, write
 
@@ -21,6 +22,7 @@ def importing(name: str) -> dict[str, str]:
 
 
 class ZipFiles(BuildCase):
+    @full_only
     def test_node_code_gets_the_sdk_unless_it_has_its_own(self) -> None:
         self.npm.publish(S3, "3.1.0")
         layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer.zip"}}

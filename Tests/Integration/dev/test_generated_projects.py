@@ -110,11 +110,13 @@ class Protocol(BuildCase):
         self.assertEqual(self.runs(), before)
         self.assertIn("mint", command("invoke", "Hello", folder=self.folder, environment={**self.environment, "FLAVOUR": "mint"}).stdout)
 
+    @full_only
     def test_a_request_waits_for_a_slow_build(self) -> None:
         with Dev(self.folder, environment=self.environment) as dev:
             write(self.folder, {"infra/word.js": "require('child_process').execSync('sleep 11'); module.exports = 'slow';"})
             self.assertIn("First slow", dev.get("/").body.decode())
 
+    @full_only
     def test_values_choose_the_stack_and_the_context(self) -> None:
         with Dev(self.folder, "infra/cdk.json", "--value", "cdk:stack=Second", "--value", "context:a=given",
                  environment=self.environment) as dev:

@@ -4,7 +4,7 @@ import signal
 import socket
 import unittest
 
-from support.harness import Process, binary, loopback, wait_until
+from support.harness import Process, binary, full_only, loopback, wait_until
 from support.registries import PYTHON, runtime_client_wheel, wheel
 from support.serverless import WITH_FRAMEWORKS, Dev, Project, command, function, node_settings, node_with, template
 
@@ -19,6 +19,7 @@ class IndexOutage(unittest.TestCase):
         self.environment = {"PATH": "/usr/bin", "PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(self.wheels),
                             "XDG_CACHE_HOME": str(self.enterContext(Project({})))}
 
+    @full_only
     def test_dev_recovers_without_an_edit_and_names_a_missing_boto3(self):
         def start(files):
             folder = self.enterContext(Project({"template.yaml": template(Hello=function(Runtime=PYTHON)), **files}))
@@ -34,6 +35,7 @@ class IndexOutage(unittest.TestCase):
             self.assertEqual(dev.get("/hello").status, 500)
             dev.wait_for("No module named 'boto3'; Lambda provides it, but pip could not install it")
 
+    @full_only
     def test_dev_recovers_if_only_the_requirements_of_the_project_are_missing(self):
         files = {"template.yaml": template(Hello=function(Runtime=PYTHON)), "src/index.py": CODE, "src/requirements.txt": "greeting"}
         with Project(files) as folder, Dev(folder, environment=self.environment | WITH_FRAMEWORKS) as dev:

@@ -4,7 +4,7 @@ import shutil
 import unittest
 from typing import Any
 
-from support.harness import ROOT, free_port
+from support.harness import ROOT, free_port, full_only
 from support.registries import BuildCase
 from support.serverless import Dev, command, get, node_settings, node_with, write
 
@@ -58,6 +58,7 @@ class Programs(BuildCase):
             self.assertEqual(get(gateway.port(), "/hello").body, b"built")
         self.assertIn("tidegate build", command("validate", folder=self.project({"tidegate.yaml": node_settings(stacks=[stack])})).stderr)
 
+    @full_only
     def test_a_package_that_cannot_be_installed_matters_only_if_its_value_is_used(self) -> None:
         for word, expected in (("'unused'", '"unused"'), ("client.name", "cannot find 'absent'")):
             source = "import {Client} from 'absent'; const client = new Client(); export default " + configuration(word)
@@ -94,6 +95,7 @@ class Programs(BuildCase):
         self.assertIn("not set: NEEDED", output())
         self.assertIn("sampled", output("--value", "env:NEEDED=1"))
 
+    @full_only
     def test_samples_stand_for_absent_settings_under_dev_until_those_exist(self) -> None:
         source = "process.loadEnvFile(); import {word} from './own'; import more from './more.json'; export default "
         files = {"serverless.ts": source + configuration("word + more.word + process.env.NEEDED.trim()"), "app.js": CODE,
@@ -137,6 +139,7 @@ class Programs(BuildCase):
         with Dev(self.folder, environment=self.environment) as again:
             self.assertIn("/hello", again.process.output)
 
+    @full_only
     def test_a_nested_application_and_an_empty_logical_id_are_named(self) -> None:
         queue = {"resources": {"Resources": {"": {"Type": "AWS::SQS::Queue"}}}}
         dev = self.serve({"serverless.js": "module.exports = " + json.dumps(service("root") | queue), "app.js": CODE,
@@ -150,6 +153,7 @@ class Programs(BuildCase):
         self.assertIn("to serve it, run `tidegate dev infra/main.tf`", dev.process.output)
         self.assertNotRegex(dev.process.output, "(tests|part|code)/serverless")
 
+    @full_only
     def test_a_failed_installation_is_named_instead_of_variables(self) -> None:
         source = "import merge from 'absent'; export default merge(process.env.OPTIONAL);"
         self.project({"serverless.ts": source, "package.json": {"devDependencies": {"absent": "1"}}})
@@ -166,6 +170,7 @@ class Obstacles(BuildCase):
         done = command("invoke", "app", *options, folder=self.folder, environment=self.environment)
         return done.stdout + done.stderr
 
+    @full_only
     def test_an_import_in_another_case_works_with_a_warning_at_each_start(self) -> None:
         for name in ("./src/Lib/myword.js", "@lib/MyWord"):
             self.prepare(f"import {{word}} from '{name}'", {"tsconfig.json": {"compilerOptions": {"paths": {"@*": ["./src/*"]}}}})
@@ -173,6 +178,7 @@ class Obstacles(BuildCase):
         with Dev(self.folder, environment=self.environment) as dev:
             dev.wait_for("is taken from src/lib/myWord.ts")
 
+    @full_only
     def test_the_settings_proposed_for_an_unknown_alias_work_despite_a_failed_installation(self) -> None:
         self.add_program("npm", "exit 1")
         for prefix in ("@", "~/", "src/", "@app/"):
@@ -180,6 +186,7 @@ class Obstacles(BuildCase):
             write(self.folder, {"tsconfig.json": self.output().split("tsconfig.json with ")[1].splitlines()[0]})
             self.assertIn("apricot", self.output())
 
+    @full_only
     def test_a_package_of_the_workspace_needs_no_installation_and_no_build(self) -> None:
         for settings, file, expected in (({"main": "dist/index.js"}, "src/index.ts", "apricot"), ({"exports": "./a.ts"}, "a.ts", "apricot"),
                                          ({"main": "dist/a.js"}, "a.ts", "run the build of the package in")):
@@ -323,6 +330,7 @@ class Services(BuildCase):
         write(self.folder, {"shop/serverless.yml": shop | service("${param:a}")})
         self.assert_body(dev, "compose")
 
+    @full_only
     def test_mistakes_in_a_workspace_name_their_files(self) -> None:
         program = "export default " + configuration("'word'")
         self.project({"nx.json": {}, "a/app.js": CODE, "b/app.js": CODE, "c/tsconfig.json": "{",

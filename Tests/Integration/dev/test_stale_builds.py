@@ -25,6 +25,7 @@ for name, content in (("Shop.template.json", {"Resources": resources}), ("manife
 
 
 class StaleBuilds(BuildCase):
+    @full_only
     def test_a_makefile_follows_links_outside_paths_and_variables(self) -> None:
         recipe = "cat linked $(dir $(MAKEFILE_LIST))../shared/b >$(ARTIFACTS_DIR)/words; echo $(FLAVOUR) >>$(ARTIFACTS_DIR)/words"
         folder = self.project({"template.yaml": template(Hello=built(function(), "makefile")), "shared/a": "a1", "shared/b": "b1",
@@ -37,6 +38,7 @@ class StaleBuilds(BuildCase):
             done = command("invoke", "Hello", folder=folder, environment=self.environment | {"FLAVOUR": flavour})
             self.assertEqual((json.loads(done.stdout).strip(), "$ make" in done.stderr), (expected, runs), done.stderr)
 
+    @full_only
     def test_a_cdk_application_follows_new_names_and_settings_above_it(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "aws_cdk", "2.0")
@@ -48,6 +50,7 @@ class StaleBuilds(BuildCase):
             self.assert_body(dev, body, "/")
         self.assertEqual(dev.process.output.count("$ python3 app.py"), 4, dev.process.output)
 
+    @full_only
     def test_a_build_that_changes_its_own_input_does_not_repeat_forever(self) -> None:
         self.use_any_installer()
         for name in ("aws_cdk", "pip"):

@@ -1,6 +1,7 @@
 """What `tidegate dev` does in place of Terraform's providers: look-ups, and checks of arguments."""
 import unittest
 
+from support.harness import full_only
 from support.serverless import command, write
 from test_terraform_projects import FUNCTION_URL, VECTORS, TerraformCase, handler
 
@@ -45,10 +46,12 @@ class TerraformLookups(TerraformCase):
         write(self.folder, {"policy.tf": DENY})
         self.assertEqual(dev.get("/hello").status, 403, dev.process.output)
 
+    @full_only
     def test_a_whole_secret_can_be_given(self) -> None:
         dev = self.serve(FILES, "--stage", "v1", "--value", f'terraform:{SECRET}={{"user": "a", "db-host": "b"}}')
         self.assertRegex(dev.get("/hello").body, b"^a,b,")
 
+    @full_only
     def test_warnings_name_what_to_correct(self) -> None:
         dev = self.serve({"main.tf": LOOKUPS.replace('"POST"', '"GET"'), "object.tf": OBJECT % 'acl = "private"', "wrong.tf": MISTAKES})
         for text in ('set integration_http_method = "POST"', "does not upload s3://releases/hello.zip", "locally: aws_s3_object.acl",

@@ -5,7 +5,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from support.harness import ROOT, free_port
+from support.harness import ROOT, free_port, full_only
 from support.registries import wheel
 from support.serverless import command, write
 from test_terraform_projects import VECTORS, TerraformCase, handler
@@ -114,12 +114,14 @@ resource "aws_api_gateway_authorizer" "pool" {
 
 
 class TerraformOmissions(TerraformCase):
+    @full_only
     def test_placeholders_suit_the_arguments_that_get_them(self) -> None:
         dev = self.serve(FILES | {"main.tf": CALL, "prod.tfvars": "", "app/main.tf": MODULE.replace('"app.zip"', "null")})
         self.assert_body(dev, "default")
         self.assertIn("has no value for `filename` or `s3_key`", dev.process.output)
         self.assertIn("--value terraform:var-file=prod.tfvars", dev.process.output)
 
+    @full_only
     def test_a_file_beside_a_generated_handler_requires_other_generated_files(self) -> None:
         generated = {"index.js": "exports.handler = async () => require('./parts/own');", "a.js": "exports.id = 'a';", "parts/b.json": "1"}
         main = MODULE + 'data "archive_file" "app" {\nsource_dir = "src"\noutput_path = "app.zip"\n}\n'
@@ -143,6 +145,7 @@ class TerraformOmissions(TerraformCase):
     def test_generated_files_are_not_a_functions_code(self) -> None:
         self.assertEqual(self.serve(FILES, "--parameter", "entry=main.run").get("/").status, 501)
 
+    @full_only
     def test_a_layer_from_a_script_gets_its_requirements_if_it_is_the_only_layer(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "greeting", "1.0")
@@ -162,6 +165,7 @@ class TerraformOmissions(TerraformCase):
         for text in ("correct `handler` (perhaps app.handler)", "add its `target`", "ANY /second"):
             self.assertIn(text, dev.process.output)
 
+    @full_only
     def test_replicas_get_their_own_region_if_their_names_would_collide(self) -> None:
         module = MODULE.replace("  memory_size", "environment { variables = { FAR = module.far.name } }\nmemory_size") + REPLICAS
         replica = ('data "aws_region" "own" {}\nresource "aws_sqs_queue" "a" { name = data.aws_region.own.name }\n'
@@ -172,6 +176,7 @@ class TerraformOmissions(TerraformCase):
     def test_an_unknown_issuer_still_protects_its_route(self) -> None:
         self.assertEqual(self.serve(FILES | {"app/users.tf": ISSUERS}).get("/private").status, 401)
 
+    @full_only
     def test_a_looked_up_user_pool_is_usable(self) -> None:
         protection = '"COGNITO_USER_POOLS"\nauthorizer_id = aws_api_gateway_authorizer.pool.id'
         text = (VECTORS / "lookups/main.tf").read_text().replace('"NONE"', protection)
@@ -180,10 +185,12 @@ class TerraformOmissions(TerraformCase):
         self.assertIn("data.aws_cognito_user_pools.all.arns", dev.process.output)
         self.assertNotIn("is not a user pool", dev.process.output)
 
+    @full_only
     def test_the_placeholder_for_a_fifo_queue_is_a_valid_name(self) -> None:
         queue = 'variable "jobs" {}\nresource "aws_sqs_queue" "a" {\nname = var.jobs\nfifo_queue = true\n}'
         self.assertRegex(self.serve(FILES | {"app/queue.tf": queue}).process.output, r"queue \w+ +jobs\.fifo")
 
+    @full_only
     def test_a_blank_in_a_sample_is_filled_only_if_a_resource_needs_the_name(self) -> None:
         queues = ('variable "jobs" {}\nvariable "spare" {}\nresource "aws_sqs_queue" "a" { name = var.jobs }\n'
                   'resource "aws_sqs_queue" "b" {\ncount = var.spare == "" ? 0 : 1\nname = var.spare\n}')
@@ -212,6 +219,7 @@ class TerraformOmissions(TerraformCase):
         dev.wait_for("put its Go code into a folder")
         dev.wait_for("check the network or GOPROXY")
 
+    @full_only
     def test_code_that_a_pipeline_replaces_is_named_with_the_option_for_the_real_code(self) -> None:
         archive = 'data "archive_file" "app" {\nsource_dir = "stub"\noutput_path = "app.zip"\n}\n'
         files = FILES | {"app/main.tf": MODULE + archive, "app/stub/app.py": handler("'first'")}
@@ -222,6 +230,7 @@ class TerraformOmissions(TerraformCase):
         self.assert_body(dev, "default")
         self.assertNotIn("looks like a placeholder", dev.process.output)
 
+    @full_only
     def test_a_failure_names_the_variable_without_a_value(self) -> None:
         route = 'variable "size" { default = 128 }\n' + OPEN_ROUTE.replace("NAME", "verb")
         cases = [('"size" {}', '"size" { type = bool }', "size"), ("var.size", "file(var.size)", "size"),

@@ -10,7 +10,7 @@ import unittest
 from unittest import mock
 import zipfile
 
-from support.harness import ROOT
+from support.harness import ROOT, full_only
 from support.registries import BuildCase
 from support.serverless import Dev, command, write
 
@@ -220,6 +220,7 @@ class TerraformProjects(TerraformCase):
             self.assertIn(b"milk", dev.get("/notes").body)
             self.assertNotIn("Ran the loader", dev.process.output)
 
+    @full_only
     def test_unbuilt_output_leads_to_its_source_or_its_build_step(self) -> None:
         sources = {"shop": "services/shop/app.ts", "cart": "services/cart/app.ts", "compiled": "src/api.ts", "orders": "src/orders.ts",
                    "packed": "pack/start.ts", "plain": "src/index.ts", "staged": "src/staged.ts"}
@@ -265,6 +266,7 @@ class TerraformProjects(TerraformCase):
         write(self.folder, {"dev/policy.tf": DENY, "dev/override.tf": needs_key})
         self.assertEqual([dev.get(path).status for path in ("/hello", "/joined", "/unbuilt")], [403, 403, 200], dev.process.output)
 
+    @full_only
     def test_a_downloaded_module_an_openapi_body_and_triggers(self) -> None:
         repository = self.project(MODULES)
         for arguments in (["init"], ["add", "."], ["-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "-m", "a"]):
@@ -277,6 +279,7 @@ class TerraformProjects(TerraformCase):
     def test_a_public_function_url_with_inline_code_and_an_unbuilt_layer(self) -> None:
         self.assert_body(self.serve({"main.tofu": FUNCTION_URL}, "--value", f"terraform:program={TOFU}"), "inline")
 
+    @full_only
     def test_declared_data_and_the_steps_for_a_function_without_code_or_route(self) -> None:
         shutil.copytree(VECTORS / "data", self.project({}), dirs_exist_ok=True)
         write(self.folder, {"word.txt": "file"})
@@ -296,6 +299,7 @@ class TerraformProjects(TerraformCase):
             done = command("token", "--user", "ada", "--password", "Declared-1", folder=self.folder, environment=self.environment)
             self.assertEqual(done.returncode, 0, done.stderr)
 
+    @full_only
     def test_a_large_object_is_listed_and_a_misspelled_code_path_is_not_replaced(self) -> None:
         shutil.copytree(VECTORS / "data", self.project({}), dirs_exist_ok=True)
         large = 'resource "aws_s3_object" "large" {\nbucket = "store"\nkey = "large"\ncontent = file("large.txt")\n}'
@@ -306,6 +310,7 @@ class TerraformProjects(TerraformCase):
             self.assertIn("scr does not exist", dev.process.output)
             self.assertEqual(dev.get("/").status, 501)
 
+    @full_only
     def test_errors_name_their_place_in_the_project(self) -> None:
         api = 'resource "aws_apigatewayv2_api" "api" {\n  protocol_type = "HTTP"\n  name = %s\n}\n'
         route = api % '"a"' + 'resource "aws_apigatewayv2_route" "all" { %s }'

@@ -4,7 +4,7 @@ import shutil
 import subprocess
 import unittest
 
-from support.harness import ROOT
+from support.harness import ROOT, full_only
 from support.serverless import FRAMEWORKS, WITH_FRAMEWORKS, Dev, Project, function, get, node_settings, node_with, template
 
 FLASK = """
@@ -62,6 +62,7 @@ class Examples(unittest.TestCase):
 
 
 class Frameworks(unittest.TestCase):
+    @full_only
     def test_a_zip_made_by_zappa_runs(self):
         settings = {"dev": {"app_function": "shop.app", "project_name": "shop", "aws_region": "us-east-1", "s3_bucket": "unused",
                             "runtime": "python3.11", "use_precompiled_packages": False,

@@ -78,6 +78,7 @@ class Images(GuideTestCase):
         status, text = reload(node)
         self.assertLess(status, 300, text)
 
+    @full_only
     @follows("images", "Build and run")
     def test_the_example_runs_under_dev_and_on_three_nodes(self) -> None:
         self.example()

@@ -6,7 +6,7 @@ import ssl
 
 from kube_serving import echoed, item
 from support.certificates import Authority
-from support.harness import ROOT, binary
+from support.harness import ROOT, binary, full_only
 from support.kube_api import documents
 from support.kube_cluster import ClusterTestCase
 from support.kube_control_plane import HOST, eventually
@@ -37,6 +37,7 @@ class Move(ClusterTestCase):
     def await_statuses(self, old, new):
         eventually(lambda: [self.assertEqual([get(OLD).status, get(NEW).status], [old, new])], "both controllers follow", 120)
 
+    @full_only
     def test_the_guide(self):
         cluster = self.cluster
         check, install, copy, compare, finish, back, convert = re.findall(r"```sh\n(.*?)```", GUIDE, re.S)

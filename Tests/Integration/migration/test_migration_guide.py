@@ -12,7 +12,7 @@ import yaml
 from support import deployers, manual
 from support.certificates import Authority
 from support.deployer_case import Key, mock
-from support.harness import Process, binary, wait_until
+from support.harness import Process, binary, full_only, wait_until
 from support.machines import Machine, Node
 from support.serverless import write
 
@@ -86,6 +86,7 @@ class MigrationGuide(unittest.TestCase):
             return {"AWS" if line.endswith("true") else "cluster" for line in output.splitlines()}
         wait_until(lambda: observed() == set(sides), f"the responses come from {sides}", 60)
 
+    @full_only
     def test_from_an_account_to_a_completed_switch(self) -> None:
         self.step()
         for node in NODES:

@@ -8,7 +8,7 @@ import unittest
 from support.browser import Browser
 from support.cache_cluster import KEY, agree
 from support.cluster_nodes import LONG_TIMEOUTS
-from support.harness import ROOT, Gateway, configuration, free_port, loopback, wait_until
+from support.harness import ROOT, Gateway, configuration, free_port, full_only, loopback, wait_until
 from support.upstream import Upstream
 
 HOSTILE = "/products/<img>"
@@ -127,6 +127,7 @@ class Views(unittest.TestCase):
         self.assertEqual([row[:2] for row in self.rows("deployments")], [["pets", revision[:12]]])
         self.assertEqual(self.rows("deployments")[0][4], "prod")
 
+    @full_only
     def test_every_view_fits_a_phone(self):
         self.addCleanup(self.browser.call, "Emulation.clearDeviceMetricsOverride")
         self.browser.said.clear()
