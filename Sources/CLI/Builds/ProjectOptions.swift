@@ -60,7 +60,8 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
     let keys: [Substring] = (BuildFiles.text(path) ?? "").split(separator: "\"").filter {
       $0.hasPrefix("serverless/") && $0.hasSuffix(".zip")
     }
-    return keys.contains { !BuildFiles.exists(".serverless/" + BuildFiles.name(String($0))) } || (try? BuildFiles.document(path)) == nil
+    let isTemplate: Bool = (try? BuildFiles.document(path))?["Resources"] != .none
+    return !isTemplate || keys.contains { !BuildFiles.exists(".serverless/" + BuildFiles.name(String($0))) }
   }
 
   /// Whether a template beside a framework's project has only data resources, or is saved output of the CDK that cannot be served.

@@ -35,8 +35,9 @@ class Leftovers(BuildCase):
         self.assertIn('"zipped"', output)
         step = re.search(r"lacks any edit.*`.*?(\S+) (serverless.yml)`", output)
         self.assertIn('"source"', self.run_command(*invoke, *step.groups()))
-        (self.folder / PACKAGE).write_text("<<<<<<< HEAD\n" + packaged())
-        self.assertIn('"source"', self.run_command(*invoke))
+        for malformed in ("<<<<<<< HEAD\n" + packaged(), "{}", "[]"):
+            (self.folder / PACKAGE).write_text(malformed)
+            self.assertIn('"source"', self.run_command(*invoke), malformed)
 
     def test_a_console_export_is_skipped_if_a_fuller_template_has_its_function(self) -> None:
         exported = {"Description": "An AWS Serverless Application Model template describing your function."}
