@@ -2,7 +2,7 @@
 import json
 import socket
 
-from support.harness import free_port, full_only
+from support.harness import free_port
 from support.registries import BuildCase
 from support.serverless import Dev, command, function, get, template, write
 from test_build import python
@@ -26,7 +26,6 @@ class AddedPrograms(BuildCase):
         super().setUp()
         self.project({"z/serverless.yml": service("shop"), "z/app.js": CODE, **program("a", service("till"))})
 
-    @full_only
     def test_the_other_application_keeps_its_port_and_names_and_unfit_programs_are_skipped(self):
         write(self.folder, {"z/serverless.yml": service("shop", httpApi=JWT), **program("b", service("shop")),
                             **program("c", service("broken", "FETCH /hello")), **program("d", service("guarded", httpApi=JWT))})
@@ -45,7 +44,6 @@ class AddedPrograms(BuildCase):
             self.assert_body(dev, "shop")
             self.assertIn("starting again without a/serverless.js", dev.process.output)
 
-    @full_only
     def test_the_other_application_keeps_its_parameters_and_its_undeclared_table(self):
         (self.folder / "z/serverless.yml").unlink()
         source = "import boto3\ndef handler(*_):\n    boto3.resource('dynamodb').Table('items').update_item(Key={'id': 'a'})"

@@ -202,7 +202,6 @@ class Node(ProductionCase):
         self.assertEqual(self.shipped("index.js"), ["left@1.0.0", "own"])
         self.assertEqual(self.shipped("words/.*"), [])
 
-    @full_only
     def test_local_packages_can_need_each_other(self) -> None:
         files = {"template.yaml": template(Hello=function()), "src/index.js": "", "c/package.json": {"name": "c", "version": "1.0.0"}}
         for name, needed in (("src", "a"), ("a", "b"), ("b", "c")):

@@ -326,7 +326,6 @@ class Packaging(BuildCase):
         self.assert_body(dev, "ok")
         self.assertIn(f"--value {layer}=FOLDER", dev.process.output)
 
-    @full_only
     def test_a_workspace_is_installed_outside_the_project_and_its_packages_stay_editable(self):
         for version in ("1.0.0", "2.0.0"):
             self.npm.publish("left", version)

@@ -132,7 +132,6 @@ class Clones(BuildCase):
             self.assert_body(dev, "given strong stored", "/live/users")
             self.assertEqual(get(dev.port + 1, "/", host="localhost").body, b"orders")
 
-    @full_only
     def test_the_cdk_finds_the_name_of_a_secret_in_its_arn(self) -> None:
         parts = {"Fn::Split": ["-", {"Fn::Select": [6, {"Fn::Split": [":", {"Ref": "Login0D193C99"}]}]}]}
         name = {"Fn::Join": ["-", [{"Fn::Select": [index, parts]} for index in (0, 1)]]}
@@ -219,7 +218,6 @@ class Clones(BuildCase):
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("Chalice does not deploy the package app", dev.process.output)
 
-    @full_only
     def test_an_application_runs_although_chalice_cannot_derive_its_policy(self) -> None:
         code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
         code += "try:\n import chalice.analyzer\n chalice.analyzer.SymbolTableTypeInfer.visit_Return = None\nexcept ImportError: pass"
@@ -228,7 +226,6 @@ class Clones(BuildCase):
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("cannot derive an IAM policy", dev.process.output)
 
-    @full_only
     def test_chalice_runs_without_the_policy_of_a_role_but_not_without_that_of_its_api(self) -> None:
         self.environment |= WITH_CHALICE
         settings = {"version": "2.0", "app_name": "shop", "autogen_policy": False}

@@ -2,7 +2,7 @@
 import json
 import unittest
 
-from support.harness import free_port, full_only
+from support.harness import free_port
 from support.registries import PYTHON, BuildCase, wheel
 from support.serverless import Dev, Project, command, template
 from test_dev_assembly import answering, api, arn, plain
@@ -74,7 +74,6 @@ class Links(BuildCase):
             self.assertIn("the event c adds no x-amazon-apigateway-integration to its route", dev.process.output)
             self.assertIn("run `tidegate dev template-other.yaml`", dev.process.output)
 
-    @full_only
     def test_a_working_stack_keeps_its_name_and_its_own_table(self) -> None:
         prefix = "arn:aws:lambda:us-east-1:000000000000:function:"
         functions = {name: inline(name, FunctionName={"Fn::Sub": "${AWS::StackName}-" + name}) for name in ("orders", "users")}

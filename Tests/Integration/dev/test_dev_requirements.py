@@ -2,7 +2,6 @@
 import unittest
 import zipfile
 
-from support.harness import full_only
 from support.registries import UV, BuildCase, wheel
 from support.serverless import Dev, command, template
 from test_build import python, versions
@@ -101,7 +100,6 @@ class BrokenEntries(BuildCase):
         for more, text in (({}, "ValueError: 3.0 80.0"), (lock, "ValueError: 3.0 84.0")):
             self.assertIn(text, command("dev", folder=self.project(files | more), environment=self.environment).stderr)
 
-    @full_only
     def test_a_locked_version_that_the_index_lacks_is_replaced_only_within_its_major_version(self) -> None:
         wheel(self.wheels, "outer", "1.0", requires="top")
         for name in ("top", "taken"):

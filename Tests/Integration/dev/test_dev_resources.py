@@ -136,7 +136,6 @@ class Resources(Case):
         with self.start("--reset"):
             self.assertEqual(self.probe(f"{IDS}, table().key_schema[0]['AttributeName']"), [[], "other"])
 
-    @full_only
     def test_a_server_that_is_killed_comes_back_with_what_it_saved(self):
         dev = self.serve(project(Table=TABLE))
         self.probe("table().put_item(Item={'id': 'saved-item'})")
@@ -196,7 +195,6 @@ class Resources(Case):
         write(self.folder, project(Table=TABLE))
         self.assertIn("ResourceNotFound", self.probe("table('misspelled').put_item(Item={'id': 'a'})", 500))
 
-    @full_only
     def test_a_signed_request_of_node_to_an_absent_emulator_reaches_the_local_server(self) -> None:
         code = """const call = (port, authorization, host = '127.0.0.1') => new Promise((done) => require('http').request(
               {host, port, method: 'POST', headers: {authorization, 'x-amz-target': 'DynamoDB_20120810.ListTables'}},

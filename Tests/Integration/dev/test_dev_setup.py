@@ -51,7 +51,6 @@ visits.query(KeyConditionExpression=Key("page").eq(b))
 
 
 class InferredKeys(Case):
-    @full_only
     def test_a_table_gets_its_own_key_and_a_replaced_item_is_reported(self):
         dev = self.serve(project() | {"calls.py": CALLS})
         self.probe("[table('orders').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
@@ -220,7 +219,6 @@ class Outputs(Case):
         self.assertEqual(self.probe(IDS), ["<a&b>"], self.dev.process.output)
         self.assertIn("does not exist; `dev` serves shop", self.probe("aws('cloudformation').describe_stacks(StackName='shpo')", 500))
 
-    @full_only
     def test_a_secret_is_found_by_the_arn_that_it_has_in_another_account(self):
         self.serve(project(Table=TABLE))
         self.probe("[aws('secretsmanager').create_secret(Name=each, SecretString='b')['Name'] for each in ('a', 'a-Qx1Zpw')]")

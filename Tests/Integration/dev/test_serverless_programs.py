@@ -186,7 +186,6 @@ class Obstacles(BuildCase):
             write(self.folder, {"tsconfig.json": self.output().split("tsconfig.json with ")[1].splitlines()[0]})
             self.assertIn("apricot", self.output())
 
-    @full_only
     def test_a_package_of_the_workspace_needs_no_installation_and_no_build(self) -> None:
         for settings, file, expected in (({"main": "dist/index.js"}, "src/index.ts", "apricot"), ({"exports": "./a.ts"}, "a.ts", "apricot"),
                                          ({"main": "dist/a.js"}, "a.ts", "run the build of the package in")):

@@ -46,7 +46,6 @@ class TerraformLookups(TerraformCase):
         write(self.folder, {"policy.tf": DENY})
         self.assertEqual(dev.get("/hello").status, 403, dev.process.output)
 
-    @full_only
     def test_a_whole_secret_can_be_given(self) -> None:
         dev = self.serve(FILES, "--stage", "v1", "--value", f'terraform:{SECRET}={{"user": "a", "db-host": "b"}}')
         self.assertRegex(dev.get("/hello").body, b"^a,b,")
