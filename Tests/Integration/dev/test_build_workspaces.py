@@ -196,8 +196,9 @@ class Node(ProductionCase):
         self.environment.update(HOME=str(self.cache), CI="")
         self.workspace("file:../words", {"package.json": {}, "words/.env": "'secret'", "words/.yarnrc.yml": "# 'secret'", **more,
                                          "words/.netrc": "'secret'", "api/.env": "", "api/.env.example": "", "api/.yarnrc": "# token $A",
+                                         "api/own.pem": "-----BEGIN EC PRIVATE KEY-----", "api/ca.pem": "-----BEGIN CERTIFICATE-----",
                                          "api/package.json": {"packageManager": manager, "dependencies": {"words": "file:../words"}}})
-        self.assertIn("warning: the code in api includes .env, which functions", self.build("api/template.yaml"))
+        self.assertIn("warning: the code in api includes .env, own.pem, which functions", self.build("api/template.yaml"))
         shutil.rmtree(self.folder / "words")
         self.assertEqual(self.shipped("index.js"), ["left@1.0.0", "own"])
         self.assertEqual(self.shipped("words/.*"), [])
@@ -308,7 +309,18 @@ class Node(ProductionCase):
             write(self.folder, {"pnpm-lock.yaml": f"packages:\n  left@1.0.0: {{}}\n  {locked}: {{}}\n",
                                 "node_modules/left/package.json": {"version": "1.0.0", **left},
                                 "node_modules/left/node_modules/far/package.json": {"version": far}})
-            self.assertEqual("node_modules has far 1.0.0" in self.build(status=status), status == 1)
+            output = self.build(status=status)
+            self.assertEqual("node_modules has far 1.0.0" in output, status == 1)
+            self.assertEqual("includes far from node_modules, but pnpm-lock.yaml does not list it" in output, locked == "afar@2.0.0")
+
+    def test_a_development_package_that_a_node_would_lack_is_named(self) -> None:
+        self.project({"template.yaml": template(Hello=function()), "src/index.js": "require('linter/rules'); require('aws-sdk/a');",
+                      "package.json": {"devDependencies": {"linter": "1", "aws-sdk": "2"}}, "node_modules/linter/rules.js": ""})
+        output = self.build()
+        self.assertIn("src/index.js imports linter, which the build leaves out", output)
+        self.assertNotIn("imports aws-sdk", output)
+        write(self.folder, {"src/node_modules/linter/rules.js": ""})
+        self.assertNotIn("imports linter", self.build())
 
     def test_typescript_stands_in_for_absent_output_of_tsc(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=function(CodeUri=".", Handler="api/dist/index.handler")),

@@ -29,7 +29,13 @@ struct BundledPackages {
     guard let package = archived ?? InstalledPackage(name, in: folder), let owner = archived == nil ? parts[0] : plugAndPlayRoot
     else { return nil }
     let locks: [NodeLock] = BuildFiles.ancestors(of: owner).flatMap { self.locks(in: $0, covering: owner) }
-    return locks.contains { $0.allows(package) } ? nil : locks.first { $0.lists(name) }?.problem(with: package)
+    guard let nearest = locks.first, !locks.contains(where: { $0.allows(package) }) else { return nil }
+    if let lock = locks.first(where: { $0.lists(name) }) { return lock.problem(with: package) }
+    // This is not an error, because a generator may have written the package.
+    context.note(
+      "warning: a bundle includes \(Shown.text(name)) from node_modules, but \(BuildFiles.shown(nearest.path)) does not list it, "
+        + "so a fresh clone may fail to build; add it to package.json, or remove its import")
+    return nil
   }
 
   /// Nil for the project's own files, and for generated code such as `.prisma`.

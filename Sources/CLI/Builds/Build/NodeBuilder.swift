@@ -26,14 +26,7 @@ struct NodeBuilder {
     let handler: NodeHandler = NodeHandler(recipe.handler)
     let hasUnbuiltLayer: Bool = recipe.layers.contains(where: isUnbuilt)
     guard !recipe.hasCommand, var bundler = try Bundler(source: source, handler: handler, context: context) else {
-      let module: String = BuildFiles.absolute(handler.module, in: source.path)
-      let modules: [String] = try packages(in: folders(above: module, of: source))
-      if context.isProduction, !recipe.hasCommand { try NodeImports.checkBuilt(for: module, in: modules) }
-      var folder: String? = try copy(of: source, withPackageOf: handler, among: modules)
-      if folder == nil, context.isProduction, let package = try NodePackage(firstOf: folders(above: module, of: source), context: context) {
-        folder = try UnlinkedCode(source: source.path, package: package)?.copy(in: context)
-      }
-      return BuildProduct(folder: folder, packages: modules)
+      return try unbundled(source, handler: handler)
     }
     var folders: [String] = folders(above: bundler.entry, of: source)
     // A service of a monorepo may have no manifest of its own.
@@ -56,6 +49,22 @@ struct NodeBuilder {
     } else if bundler.leavesPackagesOut || !recipe.layers.isEmpty {
       product.packages = try packages(in: folders)
       product.packages += try sdk(besides: product.packages)
+    }
+    return product
+  }
+
+  private func unbundled(_ source: BuildRecipe.Source, handler: NodeHandler) throws -> BuildProduct {
+    let module: String = BuildFiles.absolute(handler.module, in: source.path)
+    let folders: [String] = folders(above: module, of: source)
+    let modules: [String] = try packages(in: folders)
+    let imports: NodeImports? = context.isProduction && !recipe.hasCommand ? NodeImports(of: module) : nil
+    try imports?.checkBuilt(in: modules)
+    var product: BuildProduct = BuildProduct(folder: try copy(of: source, withPackageOf: handler, among: modules), packages: modules)
+    guard context.isProduction, let package = try NodePackage(firstOf: folders, context: context) else { return product }
+    if product.folder == nil { product.folder = try UnlinkedCode(source: source.path, package: package)?.copy(in: context) }
+    // A layer's packages are often listed in `devDependencies`.
+    if recipe.layers.isEmpty {
+      imports?.warnings(aboutDevelopmentPackagesOf: package, source: source.path, product: product).forEach(context.note)
     }
     return product
   }

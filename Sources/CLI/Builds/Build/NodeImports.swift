@@ -3,24 +3,51 @@ import Foundation
 import Functions
 import Runtime
 
-enum NodeImports {
-  /// Throws if a module, or a file that it imports, needs a package whose main file is absent. Node.js does not try a layer then.
-  /// - Parameter modules: the `node_modules` folders of the build.
-  static func checkBuilt(for module: String, in modules: [String]) throws {
+struct NodeImports {
+  /// `name` is as the file has it, such as `lodash/get`.
+  private var imports: [(file: String, name: String)] = []
+
+  /// Reads a module and the files that it imports.
+  init(of module: String) {
     var pending: [String] = [module]
     var visited: Set<String> = []
     while let path = pending.popLast() {
       let candidates: [String] = ["", ".js", ".mjs", ".cjs", "/index.js"].map { path + $0 }
       guard let file = candidates.first(where: BuildFiles.isFile), visited.insert(file).inserted else { continue }
-      let names: [String] = unconditional(in: BuildFiles.text(file) ?? "")
+      let names: [String] = NodeImports.unconditional(in: BuildFiles.text(file) ?? "")
       pending += names.filter { $0.hasPrefix(".") }.map { BuildFiles.absolute($0, in: BuildFiles.parent(file)) }
-      for name in names where !name.hasPrefix(".") {
-        let copies: [String] = (NodePackage.searchPath(from: BuildFiles.parent(file)) + modules).map { "\($0)/\(name)" }
-        let absent: [String?] = copies.filter(BuildFiles.exists).map(absentMain)
-        guard let main = absent.first ?? nil, !absent.contains(nil) else { continue }
-        throw FunctionError(
-          "\(Shown.text(BuildFiles.shown(file))) imports \(Shown.text(name)), which has no \(Shown.text(main)); run that package's build")
-      }
+      imports += names.filter { !$0.hasPrefix(".") }.map { (file, $0) }
+    }
+  }
+
+  /// Throws if the main file of an imported package is absent. Node.js does not try a layer then.
+  /// - Parameter modules: the `node_modules` folders of the build.
+  func checkBuilt(in modules: [String]) throws {
+    for (file, name) in imports {
+      let copies: [String] = (NodePackage.searchPath(from: BuildFiles.parent(file)) + modules).map { "\($0)/\(name)" }
+      let absent: [String?] = copies.filter(BuildFiles.exists).map(NodeImports.absentMain)
+      guard let main = absent.first ?? nil, !absent.contains(nil) else { continue }
+      throw FunctionError(
+        "\(Shown.text(BuildFiles.shown(file))) imports \(Shown.text(name)), which has no \(Shown.text(main)); run that package's build")
+    }
+  }
+
+  /// One warning for each imported package of `devDependencies` that a node will not have. The runtime supplies the AWS SDK.
+  /// - Parameter source: the absolute path of the function's source. A node packs `node_modules` only from inside it.
+  func warnings(aboutDevelopmentPackagesOf package: NodePackage, source: String, product: BuildProduct) -> [String] {
+    let needed: [String] = package.dependencies(withDevelopment: false).map(\.name)
+    let listed: Set<String> = Set(package.manifest[at: "devDependencies"].members.map(\.name)).subtracting(needed)
+    var reported: Set<String> = []
+    return imports.compactMap { file, path in
+      let name: String = path.split(separator: "/").prefix(path.hasPrefix("@") ? 2 : 1).joined(separator: "/")
+      let isSupplied: Bool = name == "aws-sdk" || name.hasPrefix("@aws-sdk/")
+      let inSource: [String] = NodePackage.searchPath(from: BuildFiles.parent(file)).filter { $0.hasPrefix(source + "/") }
+      let shipped: [String] = product.packages + inSource.map { (product.folder ?? source) + $0.dropFirst(source.count) }
+      guard listed.contains(name), !isSupplied, !shipped.contains(where: { BuildFiles.exists("\($0)/\(name)") }),
+        reported.insert(name).inserted
+      else { return nil }
+      return "warning: \(Shown.text(BuildFiles.shown(file))) imports \(Shown.text(name)), which the build leaves out because it is in "
+        + "devDependencies; unless Node.js or a layer supplies it, move it to dependencies"
     }
   }
 
