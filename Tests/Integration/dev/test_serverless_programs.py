@@ -244,6 +244,9 @@ class Obstacles(BuildCase):
             ("import '@own/a'", {"tsconfig.json": {"extends": "./paths.json"}}, "extends ./paths.json, which does not exist"),
             ("import '@own/a'", {"tsconfig.json": {"compilerOptions": {"paths": {"@own/*": "src/*"}}}}, "in brackets"),
             ("require(`./${process.env.NEEDED}.json`)", {".env": "NEEDED=1"}, "seems to be unset.*.env has NEEDED"),
+            ("require('fs').readFileSync(`./${process.env.APP_ENV}.yml`, process.env.KEY)",
+             {"dev.yml": "", "package.json": {"scripts": {"start": "KEY=a APP_ENV=dev sls offline"}}},
+             "has dev.yml.*scripts set APP_ENV=dev;"),
             ("require('fs').readFileSync('key.txt')", {"key.example.txt": ""}, "`cp key.example.txt key.txt`"),
             ("import './a.yml'", {"a.yml": "Type: AWS::S3::Bucket"}, r"serverless.ts:1.*write '\$\{file\(./a.yml\)\}'"),
             ("import './a.json'", {"a.json": "{a: 1,}"}, "a.json: .*make that file valid JSON"),
@@ -344,11 +347,12 @@ class Services(BuildCase):
 
     def test_only_dev_leaves_out_a_variable_whose_reference_is_undefined(self) -> None:
         program = f"const all = {configuration(repr('word'))};\nall.functions.app.environment = {{TOPIC: {{Ref: process.env.TOPIC_ID}}}};"
-        program += "all.functions.app.events.push({sns: process.env.TOPIC_ID});"
+        program += "all.functions.app.events.push({sns: process.env.TOPIC_ID}, {s3: {bucket: process.env.TOPIC_ID, existing: true}});"
         dev = self.serve({"serverless.js": program + "module.exports = all", "app.js": CODE})
         self.assert_body(dev, "word")
         self.assertRegex(dev.process.output, "run without TOPIC, because its Ref is undefined; .*: TOPIC_ID")
         self.assertRegex(dev.process.output, "`sns` event of app is skipped, because it is undefined; .*: TOPIC_ID")
+        self.assertIn("`s3` event of app is skipped, because its bucket is undefined", dev.process.output)
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
     def test_an_unset_variable_blocks_only_the_routes_of_its_authorizer(self) -> None:

@@ -35,9 +35,24 @@ function writes(command, file) {
   return /\b(cp|ln)\b|>/.test(command) && target === shown(file);
 }
 
+// For `config/undefined.yml`, the files such as `config/dev.yml`.
+function namesThatFit(file) {
+  const [start, end] = path.basename(file).split('undefined');
+  const names = end === undefined ? [] : namesIn(path.dirname(file)).filter((name) => name.startsWith(start) && name.endsWith(end));
+  return names.length ? ` (that folder has ${names.slice(0, 5).join(', ')})` : '';
+}
+
+// The values that the project's scripts give to variables such as NODE_ENV. Those of other variables could be secrets.
+function stageSteps(unset) {
+  const settings = scripts().flatMap(([, text]) => text.match(/(?<![\w-])\w{1,60}=[\w-]{1,30}(?!\S)/g) ?? []);
+  const isStage = (name) => unset.includes(name) && /(^|_)(ENV|ENVIRONMENT|STAGE)$/.test(name);
+  const found = [...new Set(settings.filter((each) => isStage(each.split('=')[0])))].slice(0, 5);
+  return found.length ? [`the project's scripts set ${found.join(', ')}`] : [];
+}
+
 function fileStep(file, content = '') {
   files.add(file);
-  if (/\bundefined\b/.test(shown(file))) return 'a value in that path seems to be unset';
+  if (/\bundefined\b/.test(shown(file))) return `a value in that path seems to be unset${namesThatFit(file)}`;
   const [command, text] = scripts().find(([, each]) => each.split(/[&;|]|\)(?!\/)/).some((part) => writes(part, file))) ?? [];
   if (command) return `create ${file}${content}; in ${process.cwd()}, \`${command}\` may do that: it runs \`${text.slice(0, 300)}\``;
   const start = path.basename(file).slice(0, 3).toLowerCase();
@@ -80,4 +95,4 @@ function lineStep(place, error) {
   return error instanceof TypeError || error instanceof ReferenceError ? `correct \`${code}\`` : 'correct what that message describes';
 }
 
-module.exports = { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stem };
+module.exports = { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stageSteps, stem };

@@ -8,7 +8,7 @@ const path = require('path');
 const { pathToFileURL } = require('url');
 const util = require('util');
 const vm = require('vm');
-const { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stem } = require('./serverless-files.cjs');
+const { attempt, fileStep, files, importStep, lineStep, manifestIn, namesIn, shown, stageSteps, stem } = require('./serverless-files.cjs');
 const { checkService } = require('./serverless-service.cjs');
 const { evaluateVariable } = require('./serverless-variable.cjs');
 
@@ -293,7 +293,7 @@ for (const suffix of ['.js', ...TYPESCRIPT, '.mjs', '.cjs']) {
 
 function variableStep() {
   const unset = unsetVariables((each) => environment[each] === undefined).slice(0, 20).join(', ');
-  return unset ? `pass --value env:NAME=VALUE for the one of these that it reads: ${unset}` : 'give it a value';
+  return unset ? `pass --value env:NAME=VALUE for each variable that this depends on; these are unset: ${unset}` : 'give it a value';
 }
 
 // Only those that the project's own files name.
@@ -338,6 +338,7 @@ function describe(error) {
   if (lacksStage && !hasOtherCause) parts.push('if it needs a stage on the command line, add --parameter stage=NAME');
   const hasStep = parts.length > 1 || String(error?.message).includes('; ') || unsetVariables((name) => !environment[name]).length > 0;
   if (!hasStep) parts.push(place && !error.place ? lineStep(place, error) : 'correct what that message describes');
+  if (!hasOtherCause) parts.push(...stageSteps(unsetVariables((name) => !environment[name])));
   return [...parts, ...warnings].join('; ');
 }
 

@@ -28,8 +28,9 @@ function checkService(result, report) {
       if (isUnset(authorizer, 'functionArn') && !authorizer.functionName) authorizer.functionArn = '';
     }
   }
-  const places = undefinedWords(JSON.parse(JSON.stringify(result)), []).slice(0, PLACES_MAX);
-  if (places.length) report.warn(`these values contain the word "undefined": ${places.join(', ')}; ${report.step()}`);
+  const places = undefinedWords(JSON.parse(JSON.stringify(result)), []);
+  const list = places.slice(0, PLACES_MAX).join(', ') + (places.length > PLACES_MAX ? ` and ${places.length - PLACES_MAX} more` : '');
+  if (list) report.warn(`these values contain the word "undefined": ${list}; ${report.step()}`);
 }
 
 function routesOf(settings) {
@@ -48,8 +49,10 @@ function hasBlankAuthorizer(route) {
 // JSON would turn `{ sns: undefined }` into an empty map. A route is kept, because another route could answer in its place.
 function isDefinedEvent(name, event, report) {
   const [type, ...others] = Object.keys(event ?? {});
-  if (!type || others.length || event[type] !== undefined || /^(http|websocket)/.test(type)) return true;
-  report.warn(`the \`${type}\` event of ${name} is skipped, because it is undefined; ${report.step()}`);
+  if (!type || others.length || /^(http|websocket)/.test(type)) return true;
+  const lacksBucket = type === 's3' && isUnset(event.s3, 'bucket');
+  if (event[type] !== undefined && !lacksBucket) return true;
+  report.warn(`the \`${type}\` event of ${name} is skipped, because ${lacksBucket ? 'its bucket' : 'it'} is undefined; ${report.step()}`);
   return false;
 }
 
