@@ -214,6 +214,7 @@ class Clones(BuildCase):
         code = "import chalice\napp = chalice.Chalice('shop')\n@app.route('/a')\ndef show(): return '1'\n"
         # As setuptools 60 does.
         code += "import __main__\n__main__.__file__\n"
+        code += "import os\nos.chdir('/tmp')\n"
         dev = self.serve({"a/.chalice/config.json": {"version": "2.0", "app_name": "shop"}, "a/app/__init__.py": code, "a/pyvenv.cfg": ""})
         self.assert_body(dev, "1", "/api/a")
         self.assertIn("Chalice does not deploy the package app", dev.process.output)
@@ -298,6 +299,13 @@ class Clones(BuildCase):
         wheel(self.wheels, "top", "1.0", code="raise ValueError('it was imported')")
         manifest = '[project]\nname = "shop"\ndependencies = ["aws-cdk-lib"]\n[dependency-groups]\napi = ["top"]'
         files = {"cdk.json": {"app": "python app.py"}, "app.py": "import top", "pyproject.toml": manifest}
+        self.assertIn("failed: ValueError: it was imported", self.failure(files))
+
+    @full_only
+    def test_a_cdk_application_gets_the_boto3_that_its_handlers_import(self) -> None:
+        wheel(self.wheels, "aws_cdk_lib", "1.0")
+        wheel(self.wheels, "boto3", "1.0", code="raise ValueError('it was imported')")
+        files = {"cdk.json": {"app": "python app.py"}, "app.py": "import boto3", "requirements.txt": "aws-cdk-lib"}
         self.assertIn("failed: ValueError: it was imported", self.failure(files))
 
     @full_only

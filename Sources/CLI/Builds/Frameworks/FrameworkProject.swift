@@ -191,7 +191,8 @@ public struct FrameworkProject: Codable, Sendable {
         if !needsGroups, tools.attempts != nil, let module = tools.lastFailure?.absentModule, sought.insert(module).inserted {
           found = OtherManifests(builder: PythonBuilder(runtime: "python3", context: tools.context)).lists(providing: [module])
         }
-        let addsPackages: Bool = needsGroups || !found.isEmpty
+        let lacksBoto3: Bool = kind == .cdk && !tools.needsBoto3 && ["boto3", "botocore"].contains(tools.lastFailure?.absentModule)
+        let addsPackages: Bool = needsGroups || !found.isEmpty || lacksBoto3
         // Each further attempt would install the CDK again.
         let isFinal: Bool = tools.lastFailure.map { isTelling && $0.isOwnMistake || $0.persists(isPinned: tools.pinsCDK) } == true
         if kind == .cdk, !addsPackages, isFinal { throw error }
@@ -202,6 +203,7 @@ public struct FrameworkProject: Codable, Sendable {
         var next: FrameworkTools = initial
         next.includesGroups = needsGroups || addsPackages && tools.includesGroups
         next.borrowed = tools.borrowed + found
+        next.needsBoto3 = tools.needsBoto3 || lacksBoto3 && !needsGroups && found.isEmpty
         next.attempts = Array(remaining)
         tools = next
         initial.context.progress("Trying again with " + (addsPackages ? "more of the project's packages" : "other releases"))

@@ -26,6 +26,8 @@ struct FrameworkTools {
   private(set) var omitsGroups: Bool = false
   /// The entries of the project's other manifests that the application has turned out to import.
   var borrowed: [PythonRequirements] = []
+  /// Whether a CDK application has turned out to import boto3 or botocore without listing it, usually through a handler's module.
+  var needsBoto3: Bool = false
   /// Whether the environment has none of the project's packages.
   private(set) var hasOnlyTool: Bool = false
   /// Whether a list or lock file names the exact release of the CDK.
@@ -195,7 +197,11 @@ struct FrameworkTools {
     }
     if project.kind == .zappa, list == nil { extra += unlistedFrameworks() }
     // Chalice imports the application.
-    if project.kind == .chalice || wrapsChalice, let boto3 = list == nil ? "boto3" : list?.matchingBoto3 { extra.append(boto3) }
+    let importsHandlers: Bool = project.kind == .chalice || wrapsChalice || needsBoto3
+    if importsHandlers, let boto3 = list == nil ? "boto3" : list?.matchingBoto3 {
+      extra.append(boto3)
+      if needsBoto3 { context.note("warning: the CDK application needs boto3, so it is installed; add it to the requirements") }
+    }
     let installer: PythonInstaller = try builder.installer()
     let title: String = ((lists + borrowed).map { BuildFiles.shown($0.file) } + extra).joined(separator: " and ")
     prepend(list?.sourceFolders ?? [], to: "PYTHONPATH")

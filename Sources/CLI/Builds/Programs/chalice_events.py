@@ -60,11 +60,14 @@ def warn_of_unpackaged_modules() -> None:
 
 def load_explaining(*arguments: object, **named: object) -> object:
     """Chalice would catch the error, and so keep it from the hook that adds a next step."""
+    folder = os.getcwd()
     try:
         application = load_application(*map(without_given, arguments), **named)
     except Exception as error:
         sys.excepthook(type(error), error, error.__traceback__)
         sys.exit(2)
+    # The application may have changed to a folder such as /tmp, and the output's path is relative.
+    os.chdir(folder)
     warn_of_unpackaged_modules()
     return application
 
