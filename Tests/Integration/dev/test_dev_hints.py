@@ -63,7 +63,7 @@ class Hints(BuildCase):
         closed.bind(("127.0.0.1", 0))
         port = closed.getsockname()[1]
         dev = self.serve({"src/index.py": CODE, "template.yaml": template(
-            Hello=python(Timeout=60, Environment={"Variables": {"DB_HOST": "127.0.0.1", "DB_PORT": port}}),
+            Hello=python(Timeout=60, Environment={"Variables": {"DB_HOST": "127.0.0.1", "DB_PORT": port, "OTHER": "127.0.0.1:9"}}),
             Dotted=python("/dotted", Timeout=60, Handler="./index.handler"),
             Logged=python("/logged", Timeout=60, Handler="index.logged"))})
         self.assertEqual(dev.get("/hello?harmless").status, 200)
@@ -76,7 +76,7 @@ class Hints(BuildCase):
             dev.get(path)
             for text in texts:
                 dev.wait_for(text)
-        self.assertNotIn("KeyError", dev.process.output)
+        self.assertNotRegex(dev.process.output, "KeyError|--env OTHER")
 
     def test_causes_are_found_in_layers_error_handlers_and_responses(self) -> None:
         routed = python(Timeout=60, Handler="index.routed", Layers=[{"Ref": "Shared"}],

@@ -90,6 +90,8 @@ class AdviceRules(unittest.TestCase):
             "RuntimeError: There is already a Construct with name 'Api' in Stack [Shop] | ": "another id",
             "exit code 1: cannot pull 000000000000.dkr.ecr.us-east-1.amazonaws.com/a:1: pinging container registry a: ": "--code",
             "BadRequestKeyError: 400 Bad Request | request.args['page']": "query parameter $1",
+            call.format("ValidationError", "Invalid RoleArn: arn:aws:iam::#{AWS::AccountId}:role/a"): "pseudo-parameters",
+            "FeatureNotFound: Couldn't find a tree builder with the features you requested: lxml. | ": "add $1 to the requirements",
             "KeyError: 'us-east-1' | names[region]": "--region",
             "KeyError: 'claims' | context['authorizer']['claims']": "authorizer.jwt.claims",
             "KeyError: 'name' | claims['name']": "--claim",

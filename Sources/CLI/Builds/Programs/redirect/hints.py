@@ -195,7 +195,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
         step = "the code needs that outside service; give this machine access to it, or correct its address"
         step = "set the value that is None in that address" if re.match(r"(?i)none(\.|$)", host) else step if is_service else rules()[0][1]
         step = inputs.WEBSOCKET_STEP if any(host in text and "/@connections/" in text for text in errors.copy()) else step
-        hint(f"cannot reach {host[:200]}:{port} {reason}: {step}{inputs.origin(host)}")
+        hint(f"cannot reach {host[:200]}:{port} {reason}: {step}{inputs.origin(host, port)}")
     # Zappa tries only once to load the application.
     if last_failure_hints and "zappa" in sys.modules and "TypeError: 'NoneType' object is not callable" in package_errors:
         for text in last_failure_hints:

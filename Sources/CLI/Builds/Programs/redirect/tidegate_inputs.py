@@ -158,11 +158,13 @@ def masked(text: str) -> str:
     return re.sub(r"""(://)[^/\s]*(@)|([?&][\w-]+=)[\w%.+*/=-]{8,}""", r"\1\3***\2", text)
 
 
-def origin(text: str) -> str:
+def origin(text: str, port: str = "") -> str:
     """Names the variables that hold an address in the text, or else the lines of code that do."""
     hosts = {name: re.split("[:/]", re.split("@|://", value.lower())[-1])[0] for name, value in settings().items()}
     addresses = [text.lower(), *re.findall(r"""(?<=["'@/])[\w.-]+|(?<![\w.-])[\w.-]+(?=:\d)""", text.lower())]
     names = [name for name, host in hosts.items() if host in addresses and (name in variables or host != "localhost")]
+    # Several servers often share a host, so an address with another port is not the one.
+    names = [name for name in names if not (port and re.search(rf":(?!{port}\b)\d+(/|$)", settings()[name]))]
     domains = {each for each in addresses if re.fullmatch(r"([\w-]+\.){2,}[a-z]+", each)}
     files = [each["__file__"] for each in project.modules()] if domains else []
     places = [f"{own_code.shown(file)}:{number}" for file in files for number, line in enumerate(linecache.getlines(file), 1)
