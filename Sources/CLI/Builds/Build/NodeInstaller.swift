@@ -56,6 +56,7 @@ struct NodeInstaller {
       for file in files where !file.hasPrefix(root + "/.yarn/") {
         try BuildFiles.copy(URL(fileURLWithPath: file).resolvingSymlinksInPath().path, to: target + file.dropFirst(root.count))
       }
+      if let lock, tool == .npm, !locals.isEmpty { try anchorLocalPaths(inLock: "\(target)/\(BuildFiles.name(lock.path))") }
       do { try runTool(in: target, withDevelopment: withDevelopment) } catch {
         if "\(error)".contains("code EBADENGINE") {
           throw FunctionError(
@@ -205,6 +206,15 @@ struct NodeInstaller {
     }
     let members: [JSONValue] = workspace.manifests.keys.sorted().map { .string(String($0.dropFirst())) }
     return manifest.setting("workspaces", .array(members)).setting("private", true)
+  }
+
+  /// npm's lock file has relative paths for archives, and for folders if `install-links` is set.
+  private func anchorLocalPaths(inLock copy: String) throws {
+    let key: String = #""resolved": "#
+    let start: Substring = JSONValue.string("file:\(root)/").text().dropLast()
+    let parts: [String] = (BuildFiles.text(copy) ?? "").components(separatedBy: key + "\"file:")
+    let anchored: [String] = parts.dropFirst().map { key + ($0.hasPrefix("/") ? "\"file:" : start) + $0 }
+    try BuildFiles.write(parts[0] + anchored.joined(), to: copy)
   }
 
   /// A sibling gets a version that can only mean its source.
