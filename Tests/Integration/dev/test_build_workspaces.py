@@ -213,6 +213,16 @@ class Node(ProductionCase):
             self.build()
             self.assertEqual(self.shipped("c/index.js"), [text])
 
+    @full_only
+    def test_a_local_package_may_be_locked_with_install_links(self) -> None:
+        self.project({"template.yaml": template(Hello=function(CodeUri=".")), "index.js": "", ".npmrc": "install-links=true",
+                      "package.json": {"dependencies": {"words": "file:words"}}, "words/own.js": "'own'",
+                      "words/package.json": {"name": "words", "version": "1.0.0"}})
+        subprocess.run(["npm", "install", "--package-lock-only", "--no-audit"], cwd=self.folder, env=self.environment, check=True,
+                       capture_output=True)
+        self.build()
+        self.assertEqual(self.shipped("words/own.js"), ["own"])
+
     def test_an_unbuilt_local_package_fails_the_build_only_if_the_handler_cannot_load(self) -> None:
         optional = "require('words/part'); require('from-layer'); /* require('words') */\n"
         optional += """const texts = ["taken from 'words'", 'http://a']; try {\nrequire('words');\n} catch {}"""
@@ -314,11 +324,12 @@ class Node(ProductionCase):
             self.assertEqual("includes far from node_modules, but pnpm-lock.yaml does not list it" in output, locked == "afar@2.0.0")
 
     def test_a_development_package_that_a_node_would_lack_is_named(self) -> None:
-        self.project({"template.yaml": template(Hello=function()), "src/index.js": "require('linter/rules'); require('aws-sdk/a');",
-                      "package.json": {"devDependencies": {"linter": "1", "aws-sdk": "2"}}, "node_modules/linter/rules.js": ""})
+        self.npm.publish("@aws-sdk/a", "3.0.0")
+        self.project({"template.yaml": template(Hello=function()), "src/index.js": "require('linter/rules'); require('@aws-sdk/a');",
+                      "package.json": {"devDependencies": {"linter": "1", "@aws-sdk/a": "3"}}, "node_modules/linter/rules.js": ""})
         output = self.build()
         self.assertIn("src/index.js imports linter, which the build leaves out", output)
-        self.assertNotIn("imports aws-sdk", output)
+        self.assertNotIn("imports @aws-sdk", output)
         write(self.folder, {"src/node_modules/linter/rules.js": ""})
         self.assertNotIn("imports linter", self.build())
 

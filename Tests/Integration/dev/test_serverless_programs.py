@@ -245,7 +245,7 @@ class Obstacles(BuildCase):
             ("import '@own/a'", {"tsconfig.json": {"compilerOptions": {"paths": {"@own/*": "src/*"}}}}, "in brackets"),
             ("require(`./${process.env.NEEDED}.json`)", {".env": "NEEDED=1"}, "seems to be unset.*.env has NEEDED"),
             ("require('fs').readFileSync(`./${process.env.APP_ENV}.yml`, process.env.KEY)",
-             {"dev.yml": "", "package.json": {"scripts": {"start": "KEY=a APP_ENV=dev sls offline"}}},
+             {"dev.yml": "", "package.json": {"scripts": {"start": "KEY=a; set APP_ENV=dev&& sls offline"}}},
              "has dev.yml.*scripts set APP_ENV=dev;"),
             ("require('fs').readFileSync('key.txt')", {"key.example.txt": ""}, "`cp key.example.txt key.txt`"),
             ("import './a.yml'", {"a.yml": "Type: AWS::S3::Bucket"}, r"serverless.ts:1.*write '\$\{file\(./a.yml\)\}'"),

@@ -64,7 +64,7 @@ struct NodeBuilder {
     if product.folder == nil { product.folder = try UnlinkedCode(source: source.path, package: package)?.copy(in: context) }
     // A layer's packages are often listed in `devDependencies`.
     if recipe.layers.isEmpty {
-      imports?.warnings(aboutDevelopmentPackagesOf: package, source: source.path, product: product).forEach(context.note)
+      imports?.warnings(about: package, source: source.path, product: product, isSupplied: isInRuntime).forEach(context.note)
     }
     return product
   }
@@ -118,10 +118,16 @@ struct NodeBuilder {
     } + "/node_modules"
   }
 
-  /// Lambda has version 2 of the SDK up to Node.js 16, and version 3 after that. Only the packages that the code names are installed.
+  /// Lambda has version 2 of the SDK up to Node.js 16, and version 3 after that.
+  private var hasVersion2: Bool { Int(recipe.runtime.dropFirst("nodejs".count).prefix(while: \.isNumber)).map { $0 <= 16 } ?? false }
+
+  private func isInRuntime(_ package: String) -> Bool {
+    hasVersion2 ? package == "aws-sdk" : package.hasPrefix("@aws-sdk/")
+  }
+
+  /// The runtime's SDK. Only the packages that the code names are installed.
   /// - Parameter modules: the folders in which the function finds packages already.
   func sdk(besides modules: [String]) throws -> [String] {
-    let hasVersion2: Bool = Int(recipe.runtime.dropFirst("nodejs".count).prefix(while: \.isNumber)).map { $0 <= 16 } ?? false
     let code: [String] = [recipe.code?.path].compactMap { $0 }
     let sources: [String] = code + recipe.layers.map(\.path)
     // A production build leaves zip files as they are. They use the SDK of the node.
@@ -132,7 +138,7 @@ struct NodeBuilder {
     let named: [String] =
       sources.flatMap(sdkPackages(below:)) + zips.flatMap(\.sdkImports) + NodeBuilder.sdkPackages(in: recipe.inlineCode ?? "")
     let absent: [String] = Set(named).subtracting(zips.flatMap(\.packages)).sorted().filter { name in
-      (name == "aws-sdk") == hasVersion2 && !searched.contains { BuildFiles.exists("\($0)/\(name)") }
+      isInRuntime(name) && !searched.contains { BuildFiles.exists("\($0)/\(name)") }
     }
     return absent.isEmpty ? [] : try context.tolerating { [try install(absent.map { $0 + (hasVersion2 ? "@2" : "@3") })] } ?? []
   }

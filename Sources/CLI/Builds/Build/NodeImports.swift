@@ -32,22 +32,21 @@ struct NodeImports {
     }
   }
 
-  /// One warning for each imported package of `devDependencies` that a node will not have. The runtime supplies the AWS SDK.
+  /// One warning for each imported package that the project installs, but that a node will not have, such as a development package.
   /// - Parameter source: the absolute path of the function's source. A node packs `node_modules` only from inside it.
-  func warnings(aboutDevelopmentPackagesOf package: NodePackage, source: String, product: BuildProduct) -> [String] {
-    let needed: [String] = package.dependencies(withDevelopment: false).map(\.name)
-    let listed: Set<String> = Set(package.manifest[at: "devDependencies"].members.map(\.name)).subtracting(needed)
+  func warnings(about package: NodePackage, source: String, product: BuildProduct, isSupplied: (String) -> Bool) -> [String] {
+    let listed: Set<String> = Set(package.listedNames).subtracting(package.manifest[at: "dependencies"].members.map(\.name))
+    let manifest: String = Shown.text(BuildFiles.shown(package.folder + "/package.json"))
     var reported: Set<String> = []
     return imports.compactMap { file, path in
       let name: String = path.split(separator: "/").prefix(path.hasPrefix("@") ? 2 : 1).joined(separator: "/")
-      let isSupplied: Bool = name == "aws-sdk" || name.hasPrefix("@aws-sdk/")
       let inSource: [String] = NodePackage.searchPath(from: BuildFiles.parent(file)).filter { $0.hasPrefix(source + "/") }
       let shipped: [String] = product.packages + inSource.map { (product.folder ?? source) + $0.dropFirst(source.count) }
-      guard listed.contains(name), !isSupplied, !shipped.contains(where: { BuildFiles.exists("\($0)/\(name)") }),
+      guard listed.contains(name), !isSupplied(name), !shipped.contains(where: { BuildFiles.exists("\($0)/\(name)") }),
         reported.insert(name).inserted
       else { return nil }
-      return "warning: \(Shown.text(BuildFiles.shown(file))) imports \(Shown.text(name)), which the build leaves out because it is in "
-        + "devDependencies; unless Node.js or a layer supplies it, move it to dependencies"
+      return "warning: \(Shown.text(BuildFiles.shown(file))) imports \(Shown.text(name)), which the build leaves out; "
+        + "unless Node.js or a layer supplies it, list it under `dependencies` in \(manifest)"
     }
   }
 

@@ -39,7 +39,7 @@ enum PrivateFiles {
       // A folder named `.env` is a virtual environment.
       return BuildFiles.isFile(path) && harmlessParts.isDisjoint(with: name.split(separator: "."))
     }
-    if name.hasSuffix(".pem") || name.hasSuffix(".key") { return BuildFiles.text(path)?.contains("PRIVATE KEY-----") == true }
+    if [".pem", ".key"].contains(where: name.lowercased().hasSuffix) { return BuildFiles.text(path)?.contains(" PRIVATE KEY") == true }
     guard NodeInstaller.settingsNames.contains(name) else { return names.contains(name) }
     return (BuildFiles.text(path) ?? "").split(whereSeparator: \.isNewline).contains { line in
       let isLiteral: Bool = !line.hasPrefix("#") && !line.hasPrefix(";") && !line.contains("$")

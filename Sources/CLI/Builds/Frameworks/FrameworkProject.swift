@@ -191,7 +191,7 @@ public struct FrameworkProject: Codable, Sendable {
         if !needsGroups, tools.attempts != nil, let module = tools.lastFailure?.absentModule, sought.insert(module).inserted {
           found = OtherManifests(builder: PythonBuilder(runtime: "python3", context: tools.context)).lists(providing: [module])
         }
-        let lacksBoto3: Bool = kind == .cdk && !tools.needsBoto3 && ["boto3", "botocore"].contains(tools.lastFailure?.absentModule)
+        let lacksBoto3: Bool = kind == .cdk && tools.canAddBoto3 && ["boto3", "botocore"].contains(tools.lastFailure?.absentModule)
         let addsPackages: Bool = needsGroups || !found.isEmpty || lacksBoto3
         // Each further attempt would install the CDK again.
         let isFinal: Bool = tools.lastFailure.map { isTelling && $0.isOwnMistake || $0.persists(isPinned: tools.pinsCDK) } == true

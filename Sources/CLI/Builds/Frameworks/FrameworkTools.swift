@@ -28,6 +28,8 @@ struct FrameworkTools {
   var borrowed: [PythonRequirements] = []
   /// Whether a CDK application has turned out to import boto3 or botocore without listing it, usually through a handler's module.
   var needsBoto3: Bool = false
+  /// False if it is listed or added already, if the list has hashes, and in the user's own environment.
+  private(set) var canAddBoto3: Bool = false
   /// Whether the environment has none of the project's packages.
   private(set) var hasOnlyTool: Bool = false
   /// Whether a list or lock file names the exact release of the CDK.
@@ -198,7 +200,9 @@ struct FrameworkTools {
     if project.kind == .zappa, list == nil { extra += unlistedFrameworks() }
     // Chalice imports the application.
     let importsHandlers: Bool = project.kind == .chalice || wrapsChalice || needsBoto3
-    if importsHandlers, let boto3 = list == nil ? "boto3" : list?.matchingBoto3 {
+    let boto3: String? = list == nil ? "boto3" : list?.matchingBoto3
+    canAddBoto3 = !importsHandlers && boto3 != nil
+    if importsHandlers, let boto3 {
       extra.append(boto3)
       if needsBoto3 { context.note("warning: the CDK application needs boto3, so it is installed; add it to the requirements") }
     }

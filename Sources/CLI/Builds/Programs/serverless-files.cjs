@@ -44,7 +44,7 @@ function namesThatFit(file) {
 
 // The values that the project's scripts give to variables such as NODE_ENV. Those of other variables could be secrets.
 function stageSteps(unset) {
-  const settings = scripts().flatMap(([, text]) => text.match(/(?<![\w-])\w{1,60}=[\w-]{1,30}(?!\S)/g) ?? []);
+  const settings = scripts().flatMap(([, text]) => text.replace(/["']/g, '').match(/(?<![\w-])\w{1,60}=[\w-]{1,30}(?![^\s&;])/g) ?? []);
   const isStage = (name) => unset.includes(name) && /(^|_)(ENV|ENVIRONMENT|STAGE)$/.test(name);
   const found = [...new Set(settings.filter((each) => isStage(each.split('=')[0])))].slice(0, 5);
   return found.length ? [`the project's scripts set ${found.join(', ')}`] : [];

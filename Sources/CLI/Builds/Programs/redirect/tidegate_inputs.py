@@ -164,7 +164,8 @@ def origin(text: str, port: str = "") -> str:
     addresses = [text.lower(), *re.findall(r"""(?<=["'@/])[\w.-]+|(?<![\w.-])[\w.-]+(?=:\d)""", text.lower())]
     names = [name for name, host in hosts.items() if host in addresses and (name in variables or host != "localhost")]
     # Several servers often share a host, so an address with another port is not the one.
-    names = [name for name in names if not (port and re.search(rf":(?!{port}\b)\d+(/|$)", settings()[name]))]
+    ports = {name: re.findall(rf"{re.escape(text.lower())}:(\d+)", settings()[name].lower()) if port else [] for name in names}
+    names = [name for name in names if not ports[name] or port in ports[name]]
     domains = {each for each in addresses if re.fullmatch(r"([\w-]+\.){2,}[a-z]+", each)}
     files = [each["__file__"] for each in project.modules()] if domains else []
     places = [f"{own_code.shown(file)}:{number}" for file in files for number, line in enumerate(linecache.getlines(file), 1)
