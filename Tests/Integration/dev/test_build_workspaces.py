@@ -333,6 +333,14 @@ class Node(ProductionCase):
         write(self.folder, {"src/node_modules/linter/rules.js": ""})
         self.assertNotIn("imports linter", self.build())
 
+    @full_only
+    def test_a_package_that_only_the_root_of_the_workspace_lists_is_named(self) -> None:
+        self.workspace("*", {"package.json": {"workspaces": ["api", "words"], "devDependencies": {"left": "1", "tool": "npm:linter@1"}},
+                             "api/index.js": "require('left'); require('tool');"})
+        output = self.build("api/template.yaml")
+        self.assertRegex(output, "api/index.js imports tool, .* in api/package.json")
+        self.assertNotIn("imports left", output)
+
     def test_typescript_stands_in_for_absent_output_of_tsc(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=function(CodeUri=".", Handler="api/dist/index.handler")),
                           "package.json": {"workspaces": ["*"]}, "api/package.json": {"dependencies": {"words": "*"}},
