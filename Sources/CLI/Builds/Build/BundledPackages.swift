@@ -41,8 +41,7 @@ struct BundledPackages {
   /// Nil for the project's own files, and for generated code such as `.prisma`.
   private static func folder(ofPackageWith file: String) -> String? {
     guard let start = file.range(of: separator, options: .backwards)?.upperBound, !file[start...].hasPrefix(".") else { return nil }
-    let parts: [Substring] = file[start...].split(separator: "/")
-    return file[..<start] + parts.prefix(file[start...].hasPrefix("@") ? 2 : 1).joined(separator: "/")
+    return file[..<start] + NodePackage.name(inImport: file[start...])
   }
 
   /// Lock files need not list the packages that came in another package's archive.

@@ -161,7 +161,7 @@ struct NodeBuilder {
         name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "@/-_.".contains($0)) }),
         ["require(", "import(", "from"].contains(where: before.suffix(40).trimmingCharacters(in: .whitespacesAndNewlines).hasSuffix)
       else { return nil }
-      return name.split(separator: "/").prefix(name.hasPrefix("@") ? 2 : 1).joined(separator: "/")
+      return NodePackage.name(inImport: name)
     }
   }
 }

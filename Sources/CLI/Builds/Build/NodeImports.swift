@@ -39,7 +39,7 @@ struct NodeImports {
     let manifest: String = Shown.text(BuildFiles.shown(package.folder + "/package.json"))
     var reported: Set<String> = []
     return imports.compactMap { file, path in
-      let name: String = path.split(separator: "/").prefix(path.hasPrefix("@") ? 2 : 1).joined(separator: "/")
+      let name: String = NodePackage.name(inImport: path[...])
       let inSource: [String] = NodePackage.searchPath(from: BuildFiles.parent(file)).filter { $0.hasPrefix(source + "/") }
       let shipped: [String] = product.packages + inSource.map { (product.folder ?? source) + $0.dropFirst(source.count) }
       guard listed.contains(name), !isSupplied(name), !shipped.contains(where: { BuildFiles.exists("\($0)/\(name)") }),

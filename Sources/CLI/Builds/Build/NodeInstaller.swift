@@ -213,6 +213,7 @@ struct NodeInstaller {
     let key: String = #""resolved": "#
     let start: Substring = JSONValue.string("file:\(root)/").text().dropLast()
     let parts: [String] = (BuildFiles.text(copy) ?? "").components(separatedBy: key + "\"file:")
+    guard parts.count > 1 else { return }
     let anchored: [String] = parts.dropFirst().map { key + ($0.hasPrefix("/") ? "\"file:" : start) + $0 }
     try BuildFiles.write(parts[0] + anchored.joined(), to: copy)
   }

@@ -39,6 +39,11 @@ struct NodePackage {
     ["*", ".package-lock.json", ".modules.yaml", ".yarn-state.yml", ".yarn-integrity", ".bun/*"].map { "\(modules)/\($0)" }
   }
 
+  /// The package that an import names: `@scope/tool` for `@scope/tool/part`.
+  static func name(inImport path: Substring) -> String {
+    path.split(separator: "/").prefix(path.hasPrefix("@") ? 2 : 1).joined(separator: "/")
+  }
+
   /// The packages in a `node_modules` folder.
   static func names(in modules: String) -> [String] {
     BuildFiles.names(in: modules).flatMap { name in

@@ -15,7 +15,7 @@ struct UnresolvedImport {
     }
   }
 
-  var package: String { name.split(separator: "/").prefix(name.hasPrefix("@") ? 2 : 1).joined(separator: "/") }
+  var package: String { NodePackage.name(inImport: name[...]) }
   var isPath: Bool { name.hasPrefix(".") || name.hasPrefix("/") }
   var isBetweenPackages: Bool { !isPath && location.contains("node_modules/") }
 
