@@ -213,7 +213,6 @@ class Node(ProductionCase):
             self.build()
             self.assertEqual(self.shipped("c/index.js"), [text])
 
-    @full_only
     def test_a_local_package_may_be_locked_with_install_links(self) -> None:
         self.project({"template.yaml": template(Hello=function(CodeUri=".")), "index.js": "", ".npmrc": "install-links=true",
                       "package.json": {"dependencies": {"words": "file:words"}}, "words/own.js": "'own'",
@@ -333,7 +332,6 @@ class Node(ProductionCase):
         write(self.folder, {"src/node_modules/linter/rules.js": ""})
         self.assertNotIn("imports linter", self.build())
 
-    @full_only
     def test_a_package_that_only_the_root_of_the_workspace_lists_is_named(self) -> None:
         self.workspace("*", {"package.json": {"workspaces": ["api", "words"], "devDependencies": {"left": "1", "tool": "npm:linter@1"}},
                              "api/index.js": "require('left'); require('tool');"})
