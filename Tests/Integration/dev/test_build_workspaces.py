@@ -322,13 +322,24 @@ class Node(ProductionCase):
             self.assertEqual("node_modules has far 1.0.0" in output, status == 1)
             self.assertEqual("includes far from node_modules, but pnpm-lock.yaml does not list it" in output, locked == "afar@2.0.0")
 
+    def test_an_optional_peer_does_not_count_as_locked(self) -> None:
+        left = {"version": "1.0.0", "peerDependencies": {"far": "^2"}, "peerDependenciesMeta": {"far": {"optional": True}}}
+        self.project({"template.yaml": template(Hello=built(function(CodeUri="api"), "esbuild")), "api/index.js": requiring("left"),
+                      "package.json": {"workspaces": ["api"]}, "api/package.json": {"dependencies": {"left": "1"}},
+                      "package-lock.json": json.dumps({"packages": {"node_modules/left": left}}, indent=2),
+                      "node_modules/left/package.json": left, "node_modules/left/index.js": requiring("far"),
+                      "node_modules/far/package.json": {"version": "1.0.0"}, "node_modules/far/index.js": ""})
+        self.assertIn("includes far from node_modules, but package-lock.json does not list it", self.build())
+
     def test_a_development_package_that_a_node_would_lack_is_named(self) -> None:
         self.npm.publish("@aws-sdk/a", "3.0.0")
-        self.project({"template.yaml": template(Hello=function()), "src/index.js": "require('linter/rules'); require('@aws-sdk/a');",
-                      "package.json": {"devDependencies": {"linter": "1", "@aws-sdk/a": "3"}}, "node_modules/linter/rules.js": ""})
+        self.npm.publish("buffer", "6.0.0")
+        self.project({"template.yaml": template(Hello=function()), "node_modules/linter/rules.js": "",
+                      "src/index.js": "require('linter/rules'); require('@aws-sdk/a'); require('buffer');",
+                      "package.json": {"devDependencies": {"linter": "1", "@aws-sdk/a": "3", "buffer": "6"}}})
         output = self.build()
         self.assertIn("src/index.js imports linter, which the build leaves out", output)
-        self.assertNotIn("imports @aws-sdk", output)
+        self.assertNotRegex(output, "imports (@aws-sdk|buffer)")
         write(self.folder, {"src/node_modules/linter/rules.js": ""})
         self.assertNotIn("imports linter", self.build())
 

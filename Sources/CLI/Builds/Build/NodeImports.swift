@@ -4,6 +4,11 @@ import Functions
 import Runtime
 
 struct NodeImports {
+  /// Modules of Node.js whose names npm has too. Node.js prefers its own, unless the import has a path, as `buffer/` does.
+  private static let builtIn: Set<Substring> = Set(
+    "assert buffer crypto events fs http https os path process punycode querystring stream string_decoder timers url util zlib"
+      .split(separator: " "))
+
   /// `name` is as the file has it, such as `lodash/get`.
   private var imports: [(file: String, name: String)] = []
 
@@ -16,7 +21,7 @@ struct NodeImports {
       guard let file = candidates.first(where: BuildFiles.isFile), visited.insert(file).inserted else { continue }
       let names: [String] = NodeImports.unconditional(in: BuildFiles.text(file) ?? "")
       pending += names.filter { $0.hasPrefix(".") }.map { BuildFiles.absolute($0, in: BuildFiles.parent(file)) }
-      imports += names.filter { !$0.hasPrefix(".") }.map { (file, $0) }
+      imports += names.filter { !$0.hasPrefix(".") && !NodeImports.builtIn.contains($0[...]) }.map { (file, $0) }
     }
   }
 

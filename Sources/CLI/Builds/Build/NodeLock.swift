@@ -122,10 +122,10 @@ struct NodeLock {
     }
   }
 
-  /// Whether the file has any version of this package. It lacks generated and linked ones.
+  /// Whether the file has any version of this package. It lacks generated and linked ones, and optional peers that nothing needs.
   func lists(_ name: String) -> Bool {
     let escaped: String = NSRegularExpression.escapedPattern(for: name)
-    let pattern: String = #"(?m)(^[ \t]*["'/]?|node_modules/|resolution: ")"# + escaped + #"(@|/\d|": ?[\[{])"#
+    let pattern: String = #"(?m)(^[ \t]*["'/]?|node_modules/|resolution: ")"# + escaped + #"(@|/\d|": ?[\[{](?!\s*"optional": ?true\s*\}))"#
     return ([path] + memberPaths).compactMap(BuildFiles.text).contains { $0.range(of: pattern, options: .regularExpression) != nil }
   }
 
