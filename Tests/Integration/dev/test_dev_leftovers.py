@@ -38,6 +38,9 @@ class Leftovers(BuildCase):
         for malformed in ("<<<<<<< HEAD\n" + packaged(), "{}", "[]"):
             (self.folder / PACKAGE).write_text(malformed)
             self.assertIn('"source"', self.run_command(*invoke), malformed)
+        (self.folder / PACKAGE).write_text(packaged())
+        (self.folder / "serverless.yml").unlink()
+        self.assertIn("lacks any edit since it was packaged; to use the source, name its service file", self.run_command(*invoke))
 
     def test_a_console_export_is_skipped_if_a_fuller_template_has_its_function(self) -> None:
         exported = {"Description": "An AWS Serverless Application Model template describing your function."}

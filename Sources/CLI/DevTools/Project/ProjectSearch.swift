@@ -54,9 +54,10 @@ struct ProjectSearch {
       chosen = nil
     }
     let foundPackage: Bool = named == nil && chosen?.hasPrefix(".serverless/") == true
-    if foundPackage, let source = ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile) {
-      NodeCommands.complain(
-        "warning: .serverless is used, and lacks any edit since it was packaged; `\(command) \(source)` uses the source")
+    if foundPackage {
+      let source: String? = ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile)
+      let step: String = source.map { "`\(command) \($0)` uses the source" } ?? "to use the source, name its service file"
+      NodeCommands.complain("warning: .serverless is used, and lacks any edit since it was packaged; \(step)")
     }
     guard let chosen, !BuildFiles.isFolder(chosen) || named == nil || (try? TemplateFile.all(at: chosen)) != nil else {
       return addingSharedData(to: try choose(in: chosen ?? "."))
