@@ -79,6 +79,8 @@ class Search(unittest.TestCase):
             self.assertIn("tidegate dev c/serverless.yml", dev.process.output)
             dev.port += 1
             self.assertEqual(dev.get("/hello").body, b"b")
+            (folder / "b/jobs.yaml").unlink()
+            dev.wait_for("If you meant to move or remove b/jobs.yaml, restart")
 
     def test_all_refuses_a_file_and_variants_of_one_application(self) -> None:
         with Project({"template.yaml": application(), "b/api.yaml": application()}) as folder:

@@ -176,6 +176,10 @@ final class DevSession: DevelopmentSession {
     for warning in inputWarnings { output.write(warning) }
     for fault in faults { output.write("error: \(addingSteps(to: fault))") }
     output.write("The edit was not applied; still serving the previous version.")
+    let served: [String] = options.frameworks.isEmpty ? [options.file ?? ""] + options.siblings : options.frameworks.map(\.file)
+    if let absent = served.first(where: { !BuildFiles.exists($0) }) {
+      output.write("If you meant to move or remove \(Shown.text(BuildFiles.shown(absent))), restart `tidegate dev`.")
+    }
   }
 
   func addingSteps(to faults: String) -> String {
