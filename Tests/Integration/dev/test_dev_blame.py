@@ -273,6 +273,22 @@ class Blame(BuildCase):
         dev.get("/hello")
         dev.wait_for("check what home() at index.py:2 takes and returns")
 
+    def test_the_condition_is_named_although_the_framework_removes_the_traceback(self) -> None:
+        code = """def find(event):
+    if "id" not in event:
+        raise LookupError("no such item")
+def handler(event, context):
+    try:
+        find(event)
+    except LookupError as error:
+        error.__traceback__ = None
+        return {"statusCode": 404, "body": str(error)}
+"""
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": code})
+        self.assertEqual(dev.get("/hello").status, 404)
+        dev.wait_for("hint: index.py:3: LookupError")
+        self.assertRegex(dev.process.output, 'LookupError: no such item; .*`if "id" not in event:`')
+
     def test_a_tool_blames_the_data_only_for_an_error_in_the_project(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "aws_cdk_lib", "1.0", code="def synth(): {}['inner']")

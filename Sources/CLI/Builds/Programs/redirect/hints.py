@@ -12,7 +12,7 @@ import traceback
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
-from tidegate_inputs import event_fields, kind_of, store, unreachable, unset
+from tidegate_inputs import event_fields, kind_of, store, unreachable
 from tidegate_rules import advice, rules
 
 TYPE_CHECKING = False
@@ -66,6 +66,7 @@ def record_error(is_swallowed: bool = False, error: "BaseException | None" = Non
             chain.insert(0, error)
             error = error.__cause__ if error.__suppress_context__ else error.__context__
         for each in chain:
+            own_code.save_traceback(each)
             # A long message often ends with its cause.
             message = str(each) if len(str(each)) <= 400 else str(each)[:300] + " ... " + str(each)[-100:]
             text = f"{type(each).__name__}: {' '.join(message.split())}"
@@ -147,21 +148,6 @@ def derive_steps() -> "dict[str, str]":
     return steps
 
 
-def report_variables() -> None:
-    """Those that no step has named. If a step has named one, only its family matters, such as DB_USER for DB_HOST."""
-    named = re.findall(r"--env (?!NAME=)(\S+)=", " ".join(shown.copy()))
-    families = tuple(name[:name.find("_") + 1] for name in named)
-    absent = [name for name in unset.copy() if name not in named and name.startswith(families or "")][-12:]
-    if absent:
-        names = ", ".join(f"{name} ({unset.get(name)})" for name in absent)
-        hint(f"the code read variables that are not set: {names}; if it needs them, pass {inputs.options(absent)}")
-    for name in [each for each in unset.copy() if not each.isidentifier()][:12]:
-        hint(f"Lambda allows no variable named {name}; rename it in the code, with only letters, digits and underscores")
-    invented = [name for name in inputs.placeholders() if name not in named]
-    if invented:
-        hint(f"the code read variables that hold placeholders; if it needs real values, pass {inputs.options(invented)}")
-
-
 def report(has_failed: bool, is_refused: bool = False) -> None:
     """An absent server is always named. Other errors, absent items and unset variables are normal in a call that succeeds."""
     found = list(errors.copy().items())
@@ -207,7 +193,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             step = importlib.import_module("tidegate_packages").outside_step(package_exceptions.get(text), step)
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:
-        report_variables()
+        inputs.report_variables(" ".join(shown.copy()), hint)
     if has_failed and errors and "/cdk.out/" in own_code.ROOT:
         hint("the function runs from its copy in cdk.out, which lacks later edits; pass cdk.json to `tidegate dev` to serve its source")
     archive = os.environ.get("TIDEGATE_ZIP")
@@ -216,8 +202,9 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     if has_failed:
         last_failure_hints[:] = shown
         shown.clear()
-    for table in (exceptions, steps, own_code.exits, own_code.escaped, errors, swallowed, package_errors, package_exceptions, unreachable):
+    for table in (exceptions, steps, errors, swallowed, package_errors, package_exceptions, unreachable):
         table.clear()
+    own_code.forget_call()
 
 
 def explain_status(status: str, body: str) -> None:
@@ -372,6 +359,7 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
             raise
     # A hint must never change the call's result.
     with contextlib.suppress(Exception):
+        own_code.restore_tracebacks()
         if callable(result):
             start_errors.update(errors)
             swallowed.clear()

@@ -99,6 +99,21 @@ def placeholders() -> "list[str]":
     return [name for name, value in variables.copy().items() if name in invented or re.search(PLACEHOLDER, value)]
 
 
+def report_variables(steps: str, hint: "Callable[[str], None]") -> None:
+    """Those that no step has named. If a step has named one, only its family matters, such as DB_USER for DB_HOST."""
+    named = re.findall(r"--env (?!NAME=)(\S+)=", steps)
+    families = tuple(name[:name.find("_") + 1] for name in named)
+    absent = [name for name in unset.copy() if name not in named and name.startswith(families or "")][-12:]
+    if absent:
+        names = ", ".join(f"{name} ({unset.get(name)})" for name in absent)
+        hint(f"the code read variables that are not set: {names}; if it needs them, pass {options(absent)}")
+    for name in [each for each in unset.copy() if not each.isidentifier()][:12]:
+        hint(f"Lambda allows no variable named {name}; rename it in the code, with only letters, digits and underscores")
+    invented = [name for name in placeholders() if name not in named]
+    if invented:
+        hint(f"the code read variables that hold placeholders; if it needs real values, pass {options(invented)}")
+
+
 def record_variable(name: str, value: str, frame: "FrameType") -> None:
     is_optional = False
     while frame.f_back and frame.f_globals.get("__name__") in ("os", "collections.abc"):

@@ -13,7 +13,7 @@ import time
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from types import FrameType
+    from types import FrameType, TracebackType
     from typing import Any, Callable, Iterable
 
 ROOT: str = os.environ.get("LAMBDA_TASK_ROOT", os.getcwd()).rstrip("/") + "/"
@@ -29,6 +29,29 @@ roots: "list[str]" = [ROOT]
 exits: "collections.deque[tuple[str, int]]" = collections.deque(maxlen=30)
 # The last exception that left a view in the current call. A web framework turns some into responses, and does not log them.
 escaped: "collections.deque[BaseException | None]" = collections.deque(maxlen=1)
+# The latest exceptions of the current call. Starlette removes the traceback of one that it has handled.
+tracebacks: "collections.deque[tuple[BaseException, TracebackType]]" = collections.deque(maxlen=30)
+
+
+def save_traceback(error: "BaseException | None") -> None:
+    if error is not None and error.__traceback__:
+        tracebacks.append((error, error.__traceback__))
+
+
+def restore_tracebacks() -> None:
+    for error, saved in reversed(tracebacks.copy()):
+        if error.__traceback__ is None:
+            error.with_traceback(saved)
+
+
+def record_escape() -> None:
+    escaped.append(sys.exc_info()[1])
+    save_traceback(sys.exc_info()[1])
+
+
+def forget_call() -> None:
+    for records in (exits, escaped, tracebacks):
+        records.clear()
 
 
 @functools.lru_cache(1000)
@@ -171,7 +194,7 @@ def install(on_caught: "Callable[..., None]") -> None:
     """The changed code is never stored as bytecode."""
     setattr(builtins, CALLBACK, on_caught)
     setattr(builtins, EXIT_CALLBACK, functools.partial(exits.append))  # Packages hash builtins; Python 3.7 cannot hash this method.
-    setattr(builtins, ESCAPE_CALLBACK, lambda: escaped.append(sys.exc_info()[1]))
+    setattr(builtins, ESCAPE_CALLBACK, record_escape)
     roots.extend(folder + "/" for folder in sys.path if folder.endswith("/python") or is_project_package(folder))
     if IS_PYTHON_2 or os.environ.get("AWS_EXECUTION_ENV", "").endswith("python3.6"):
         # These run on a newer Python, whose own modules must not be hidden by backports such as `futures` and `dataclasses`.
