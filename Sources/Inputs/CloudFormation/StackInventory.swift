@@ -62,7 +62,7 @@ public struct StackInventory: Sendable {
   public private(set) var authorizers: [String: JSONValue] = [:]
   /// The `AWS::ApiGateway::Resource`s, by physical id.
   public private(set) var pathParts: [String: (parent: String, part: String)] = [:]
-  /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
+  /// The ARNs of roles and log groups, the names of users and the addresses of APIs, by the name under which they would be missing.
   public private(set) var derivedValues: [String: String] = [:]
   /// Usual values for the missing names that set one of the `limits`.
   public private(set) var usualLimits: [String: String] = [:]
@@ -222,6 +222,7 @@ public struct StackInventory: Sendable {
       if (scheme.unresolved + resource.doubts).isEmpty { authorizers[resource.physicalID] = scheme.json }
     case "AWS::ApiGateway::Resource":
       pathParts[resource.physicalID] = resource["PathPart"].knownText.map { (resource["ParentId"].text ?? "", $0) }
+    case "AWS::Cognito::UserPoolUser": derivedValues[id] = resource["Username"].knownText
     case "AWS::Logs::LogGroup":
       let name: String = resource["LogGroupName"].knownText ?? generated
       derivedValues[id] = name

@@ -4,7 +4,7 @@ import re
 import unittest
 
 from support.harness import full_only
-from support.serverless import Project, function, write
+from support.serverless import Project, command, function, write
 from test_dev_obstacles import service
 from test_dev_resources import IDS, PROBE, TABLE, Case, project, resource, sub
 
@@ -57,6 +57,25 @@ class CustomResources(Case):
         with self.start():
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
             self.assertEqual(self.probe("[each['Size'] for each in aws('s3').list_objects_v2(Bucket=env['Bucket'])['Contents']]"), [3, 5])
+
+    def test_a_declared_user_gets_its_group_and_its_password(self) -> None:
+        pool = {"UserPoolId": {"Ref": "Pool"}}
+        call = {"service": "CognitoIdentityServiceProvider", "action": "adminSetUserPassword",
+                "parameters": {"UserPoolId": "${Pool}", "Username": "${Grace}", "Password": "Her-own-password-1", "Permanent": True}}
+        files = project(Pool=resource("Cognito::UserPool"), Group=resource("Cognito::UserPoolGroup", **pool, GroupName="admins"),
+                        Ada=resource("Cognito::UserPoolUser", **pool, Username="ada", UserAttributes=[{"Name": "name", "Value": "Ada"}]))
+        files["template.yaml"]["Resources"] |= {
+            "Member": resource("Cognito::UserPoolUserToGroupAttachment", **pool, GroupName={"Ref": "Group"}, Username={"Ref": "Ada"}),
+            "Password": {"Type": "Custom::AWS", "Properties": {"ServiceToken": "absent", "Create": sub(json.dumps(call))}},
+            "Grace": resource("Cognito::UserPoolUser", **pool, Username="grace")}
+        dev = self.serve(files)
+        self.assertNotRegex(dev.process.output, "skipped|failed|placeholder")
+        [member] = self.probe("aws('cognito-idp').list_users_in_group(UserPoolId=env['Pool'], GroupName='admins')['Users']")
+        self.assertEqual(member["Username"], self.probe("env['Ada']"))
+        self.assertIn({"Name": "name", "Value": "Ada"}, member["Attributes"])
+        for arguments, status in ((["ada"], 0), (["grace"], 1), (["grace", "--password", "Her-own-password-1"], 0)):
+            done = command("token", "--user", *arguments, folder=self.folder)
+            self.assertEqual(done.returncode, status, done.stderr)
 
     @full_only
     def test_the_assets_of_an_existing_cdk_out_are_uploaded_without_their_function(self) -> None:

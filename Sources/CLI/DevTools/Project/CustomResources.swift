@@ -1,4 +1,4 @@
-// Chooses the custom resources that load data into the local server, and runs them.
+// Chooses the custom resources that load data into the local server, and runs them. A pool's users are created the same way.
 import APIModel
 import Builds
 import CloudFormation
@@ -10,14 +10,20 @@ import Runtime
 struct CustomResources: Sendable {
   private struct Loader: Sendable {
     /// In the order in which they run.
-    enum Kind: Comparable { case upload, call, function }
+    enum Kind: Comparable { case upload, user, call, function }
 
-    let id: String
+    let entry: StackInventory.Entry
     let kind: Kind
     /// The argument of `load` in Programs/server/custom_resources.py.
     let request: JSONValue
+
+    var verb: String { CustomResources.poolActions[entry.type] == nil ? "Ran" : "Created" }
   }
 
+  /// By resource type. These wait until functions are served, because a new user runs the pool's triggers.
+  private static let poolActions: [String: JSONValue] = [
+    "AWS::Cognito::UserPoolUser": "adminCreateUser", "AWS::Cognito::UserPoolUserToGroupAttachment": "adminAddUserToGroup",
+  ]
   private static let storeTypes: String = "::(Table|SimpleTable|GlobalTable|Bucket|UserPool)$"
   private static let writingActions: String =
     #"(?i)^((put|update|batchWrite|transactWrite)Items?|put(Object|Parameter|SecretValue)|admin\w+|createGroup)(Command)?$"#
@@ -38,7 +44,9 @@ struct CustomResources: Sendable {
     server = reader.aws?.target == .local && !hasSetup ? reader.aws?.server : nil
     hasOwnEndpoints = reader.aws?.assumesAnyRole != true
     for stack in reader.stacks {
-      let entries: [StackInventory.Entry] = stack.inventory.resources.filter { $0.properties[at: "ServiceToken"] != .null }
+      let entries: [StackInventory.Entry] = stack.inventory.resources.filter {
+        $0.properties[at: "ServiceToken"] != .null || CustomResources.poolActions[$0.type] != nil
+      }
       // The template's own warning covers all resources of a type, also those that run.
       var types: Set<String> = ["Custom::AWS", "Custom::CDKBucketDeployment", "Custom::S3Sync", "AWS::CloudFormation::CustomResource"]
       for entry in entries where server != nil && values[entry.logicalID] == nil {
@@ -48,7 +56,8 @@ struct CustomResources: Sendable {
         types.insert(entry.type)
       }
       for entry in entries where types.contains(entry.type) && logicalIDs.insert(entry.logicalID).inserted {
-        warnings.append("warning: the custom resource \(Shown.text(entry.logicalID)) does not run; if it loads data, do that with --setup")
+        let subject: String = CustomResources.subject(entry)
+        warnings.append("warning: \(subject) does not run; if it loads data, do that with --setup")
       }
     }
   }
@@ -56,14 +65,14 @@ struct CustomResources: Sendable {
   /// It calls functions and waits for them, so it must not run on the main thread.
   func run(report: @escaping @Sendable (String) -> Void) {
     func failure(of loader: Loader) -> String? {
-      let subject: String = "the custom resource \(Shown.text(loader.id))"
+      let subject: String = CustomResources.subject(loader.entry)
       let notice: DispatchWorkItem = DispatchWorkItem {
-        report("Waiting up to a minute for \(subject); to skip it, pass --value \(Shown.text(loader.id))=ignore")
+        report("Waiting up to a minute for \(subject); to skip it, pass --value \(Shown.text(loader.entry.logicalID))=ignore")
       }
       DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(5), execute: notice)
       defer { notice.cancel() }
       do throws(FunctionError) {
-        if try server?.call("load", loader.request)[at: "ran"] == true { report("Ran \(subject)") }
+        if try server?.call("load", loader.request)[at: "ran"] == true { report("\(loader.verb) \(subject)") }
         return nil
       } catch { return "warning: \(subject) failed: \(TerminalText.singleLine("\(error)")); correct that, or load its data with --setup" }
     }
@@ -76,12 +85,19 @@ struct CustomResources: Sendable {
     postponed.compactMap(failure).forEach(report)
   }
 
+  private static func subject(_ entry: StackInventory.Entry) -> String {
+    "the \(poolActions[entry.type] == nil ? "custom" : "Cognito") resource \(Shown.text(entry.logicalID))"
+  }
+
   private func loader(for entry: StackInventory.Entry, of stack: ProjectStack, among stacks: [ProjectStack]) -> Loader? {
     var local: LocalValues = LocalValues(stack)
     let given: JSONValue = entry.properties
     let properties: JSONValue = local.filling(given.setting("ServiceToken", .none).setting("SourceBucketNames", .none))
     guard entry.doubts.isEmpty, !MissingValue.occurs(in: properties.text()) else { return nil }
-    let call: JSONValue = (try? JSONValue.parse(properties[at: "Create"].stringValue ?? "")) ?? properties[at: "Create"]
+    let poolCall: JSONValue? = CustomResources.poolActions[entry.type].map {
+      ["service": "cognito", "action": $0, "parameters": properties]
+    }
+    let call: JSONValue = poolCall ?? (try? JSONValue.parse(properties[at: "Create"].stringValue ?? "")) ?? properties[at: "Create"]
     let action: String = call["action"]?.stringValue ?? ""
     let invoked: JSONValue = action.lowercased().hasPrefix("invoke") ? call[at: "parameters"][at: "FunctionName"] : .null
     let target: String = invoked.stringValue ?? given[at: entry.type == "Custom::Trigger" ? "HandlerArn" : "ServiceToken"].stringValue ?? ""
@@ -102,7 +118,7 @@ struct CustomResources: Sendable {
       request[at: "function"] = .string(name)
       kind = .function
     } else if action.range(of: CustomResources.writingActions, options: .regularExpression) != nil {
-      kind = .call
+      kind = entry.type == "AWS::Cognito::UserPoolUser" ? .user : .call
     } else if !sources.isEmpty, sources.allSatisfy(BuildFiles.exists) {
       request[at: "properties"][at: "SourceObjectKeys"] = .array(sources.map(JSONValue.string))
       kind = .upload
@@ -118,7 +134,7 @@ struct CustomResources: Sendable {
     // A CDK application has run as the user and may name any folder, such as `../web/dist`. A plain template is only data.
     let project: String = BuildFiles.folders(from: home, upTo: BuildFiles.absolute(".")).last ?? home
     request[at: "root"] = .string(BuildFiles.isGenerated(home) ? "/" : project)
-    return Loader(id: entry.logicalID, kind: kind, request: request)
+    return Loader(entry: entry, kind: kind, request: request)
   }
 
   /// The path of the object `HASH.zip` in an existing `cdk.out`, or else the key. The templates of a stage are in a subfolder.

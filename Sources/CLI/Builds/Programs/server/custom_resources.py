@@ -14,6 +14,7 @@ from typing import Any
 from botocore.exceptions import ClientError, ParamValidationError
 from resources import REGION, client, deploy, settled_status, typed
 from settings import SETTINGS
+from users import create_declared
 
 Message = dict[str, Any]
 FILES_MAX: int = 300
@@ -183,6 +184,8 @@ def load(request: Message) -> dict[str, bool]:
     if call:
         if request.get("function"):
             invoke(request["function"], call["parameters"].get("Payload", "{}"))
+        elif request["type"] == "AWS::Cognito::UserPoolUser":
+            create_declared(as_text(call["parameters"]))
         else:
             call_service(call)
     elif request["type"] == "Custom::Trigger":

@@ -21,8 +21,22 @@ def token(request: dict[str, Any]) -> dict[str, str]:
         if request["groups"]:
             claims["cognito:groups"] = json.dumps(request["groups"])
         options = " ".join("--claim " + shlex.quote(f"{name}={value}") for name, value in claims.items())
-        step = f"see the trigger's log in `tidegate dev`, or get a test token, which runs no trigger: tidegate token {options}"
-        raise RuntimeError(f"{reason}; {step}") from error
+        step = "see the trigger's log in `tidegate dev`, and add any attribute that it needs with --claim NAME=VALUE"
+        raise RuntimeError(f"{reason}; {step}, or get a test token, which runs no trigger: tidegate token {options}") from error
+
+
+def create_declared(properties: dict[str, Any]) -> None:
+    """For an `AWS::Cognito::UserPoolUser`. AWS would mail it a temporary password, so it gets the usual local one."""
+    cognito = client("cognito-idp")
+    user = {"UserPoolId": properties["UserPoolId"], "Username": properties["Username"]}
+    attributes = properties.get("UserAttributes", [])
+    inputs = {name: properties[name] for name in ("ValidationData", "ClientMetadata") if name in properties}
+    try:
+        cognito.admin_create_user(**user, **inputs, UserAttributes=attributes, MessageAction="SUPPRESS")
+    except cognito.exceptions.UsernameExistsException:
+        cognito.admin_update_user_attributes(**user, UserAttributes=attributes)
+    else:
+        cognito.admin_set_user_password(**user, Password=PASSWORD, Permanent=True)
 
 
 def with_scopes(access_token: str, scopes: list[str], pool_id: str) -> str:
