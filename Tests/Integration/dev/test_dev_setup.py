@@ -87,6 +87,14 @@ class InferredKeys(Case):
 
 class Advice(Case):
     @full_only
+    def test_a_misspelled_reference_and_the_absent_table_of_a_transaction_are_named(self):
+        dev = self.serve(project({"EVENTS": {"Ref": "EventsTable"}}, Table=TABLE, ReportEventsTable=TABLE))
+        self.assertRegex(dev.process.output, r"template.yaml:\d+:\d+: EventsTable is neither .* write ReportEventsTable")
+        puts = "[{'Put': {'TableName': name, 'Item': {'id': {'S': 'a'}}}} for name in (env['Table'], 'absent')]"
+        self.probe(f"aws('dynamodb').transact_write_items(TransactItems={puts})", 500)
+        dev.wait_for("warning: the code uses the table absent,")
+
+    @full_only
     def test_the_command_for_a_table_has_its_whole_key(self):
         dev = self.serve(project() | {"models.py": MODELS, "calls.py": "key = {'a': a, 'b': b}\ntable.get_item(Key=key)\n" * 2})
         key = "KeySchema=[dict(AttributeName='id', KeyType='HASH')], AttributeDefinitions=[dict(AttributeName='id', AttributeType='S')]"

@@ -279,6 +279,12 @@ struct ProjectStack {
     }
   }
 
+  /// The place and the correction, if the template refers to this name without declaring it. A placeholder would hide that mistake.
+  func undeclaredReference(_ name: String) -> [String] {
+    definition.findings.filter { $0.message.hasPrefix("\(Shown.text(name)) is neither a parameter") }.prefix(1)
+      .map(\.descriptionWithoutAdvice)
+  }
+
   /// Whether an uncommitted file, a plug-in or another stack would have the value.
   func isOutside(_ name: String) -> Bool {
     let hasSource: Bool = ["file(", "cf:", "cf.", "cf(", "s3:", "output:", "git:"].contains(where: name.hasPrefix)

@@ -169,6 +169,7 @@ final class ProjectStacks {
         guard !isMistake, !isBucketQueue, stack.inventory.unsetOptions[name] == nil,
           let value = placeholder(for: name, allowsName: !isStored)
         else { continue }
+        warnings += stack.undeclaredReference(name)
         warnAboutAbsent(name, "it is \"\(value)\"; set it with --value")
         stacks[index].settings.values[name] = value
       }

@@ -140,7 +140,7 @@ final class Template: Namespace {
   /// It looks for a similar name only in a developer's own project, because an uploaded template could make that search slow.
   private func explanation(ofUndeclared name: String) -> String {
     let declared: [String] = expansion.inputs.takesInventory ? resources.entries.map { $0.0 } : []
-    let longer: [String] = declared.filter { $0.hasPrefix(name) }
+    let longer: [String] = declared.filter { $0.hasPrefix(name) || $0.hasSuffix(name) }
     let near: String? = NearMiss.nearest(to: name, among: declared) ?? (longer.count == 1 ? longer[0] : nil)
     let step: String = near.map { "write \(Shown.text($0)) if that is meant" } ?? "correct the name"
     return "\(Shown.text(name)) is neither a parameter nor a resource of the template; declare it, or \(step)"

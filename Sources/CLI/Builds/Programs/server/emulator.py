@@ -227,6 +227,8 @@ def absent_resource(host: str, path: str, target: bytes, request: bytes, respons
         named = re.search(rf'\b(?:{member})(?:":[\s{{]*"|=)([^"&]*)', request.decode("latin-1"))
         if named and re.search(sign, response):
             found = kind, urllib.parse.unquote(named[1])
+    if found and target.endswith((b"Items", b"BatchGetItem", b"BatchWriteItem")):
+        found = next((("table", name) for name in tables.absent_among_several(json.loads(request))), found)
     # GetParameters succeeds, and lists those that are absent.
     if invalid := re.search(rb'"InvalidParameters": ?\["([\w./-]+)', response):
         found = "parameter", invalid[1].decode()

@@ -350,6 +350,15 @@ def mistyped_key(body: bytes) -> str:
     return ""
 
 
+def absent_among_several(request: Request) -> list[str]:
+    """The tables of a batch or a transaction that do not exist."""
+    with contextlib.suppress(LookupError, TypeError, AttributeError):
+        steps = [step for item in request.get("TransactItems", []) for step in item.values()]
+        names = dict.fromkeys([*request.get("RequestItems", {}), *(step["TableName"] for step in steps)])
+        return [name for name in names if ":" not in name and name not in dynamodb._tables]
+    return []
+
+
 def with_inferred_table(action: Callable[[Request], Any], empty: Request | None) -> Callable[[Request], Any]:
     """`empty` is the result of a read before the first write."""
     def serve(request: Request) -> Any:
@@ -357,9 +366,10 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
         if table not in dynamodb._tables:
             remember_key(table, request.get("Key"))
             remember_index(table, request)
-        for name in request.get("RequestItems") or [table]:
-            if ":" not in name and name not in dynamodb._tables:
-                create_as_defined(name)
+            if ":" not in table:
+                create_as_defined(table)
+        for name in absent_among_several(request):
+            create_as_defined(name)
         # Beside declared tables, an absent one is probably misspelled.
         is_undeclared = ":" not in table and table not in dynamodb._tables and not SETTINGS.get("declares_tables")
         if is_undeclared and (keys := keys_in_code(table)):
@@ -377,5 +387,6 @@ def infer_from_code() -> None:
     dynamodb._query = with_inferred_index(dynamodb._query)
     no_items: Request = {"Items": [], "Count": 0, "ScannedCount": 0}
     results = {"_put_item": None, "_update_item": None, "_delete_item": None, "_get_item": {}, "_scan": no_items, "_query": no_items}
-    for name, empty in (results | {"_batch_write_item": None, "_batch_get_item": None}).items():
+    several = dict.fromkeys(("_batch_write_item", "_batch_get_item", "_transact_write_items", "_transact_get_items"))
+    for name, empty in (results | several).items():
         setattr(dynamodb, name, with_inferred_table(getattr(dynamodb, name), empty))

@@ -140,7 +140,8 @@ def report_unknown_path(original: Function, path: str) -> Any:
 @replaces(stepfunctions, "_fail_execution")
 def report_failure(original: Function, execution: Document, error: str, cause: object) -> None:
     step = next((step for sign, step in FAILURE_STEPS.items() if re.search(sign, text(cause))), "")
-    warn(f"the state machine {execution['stateMachineArn'].split(':')[6]} failed with {error}: {text(cause)[:300]}{step and '; ' + step}")
+    detail = f": {text(cause)[:300]}" if cause else ""
+    warn(f"the state machine {execution['stateMachineArn'].split(':')[6]} failed with {error}{detail}{step and '; ' + step}")
     original(execution, error, cause)
 
 
