@@ -297,6 +297,24 @@ def handler(event, context):
             folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": code, "requirements.txt": "aws-cdk-lib"})
             self.assertIn(step, command("dev", folder=folder, environment=self.environment).stderr)
 
+    def test_an_import_that_fails_inside_a_package_names_its_release(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "elder", "1.0", code="assert not 'supported'")
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/requirements.txt": "elder", "src/index.py": "import elder"})
+        dev.get("/hello")
+        dev.wait_for("elder 1.0 fails to load on Python 3.")
+
+    def test_a_documented_production_stage_does_not_replace_the_default_of_a_cdk_application(self) -> None:
+        self.use_any_installer()
+        wheel(self.wheels, "aws_cdk_lib", "1.0", code="def try_get_context(name): pass")
+        for default, is_used in (("", True), (" or 'dev'", False)):
+            code = f"import os, aws_cdk_lib\nstage = aws_cdk_lib.try_get_context('env'){default}\nint(os.getenv('SHARDS'))"
+            folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": code, "requirements.txt": "aws-cdk-lib",
+                                   "README.md": "```\ncdk deploy -c env=prod\n```"})
+            done = command("dev", folder=folder, environment=self.environment)
+            self.assertIn("pass --env SHARDS=", done.stderr)
+            self.assertEqual("context:env=prod" in done.stdout + done.stderr, is_used)
+
     def test_a_hint_names_all_absent_imports(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=python()), "src/near.py": "",
                           "src/index.py": "import far\nimport csv\nimport near\nfrom remote.forms import Form"})

@@ -103,7 +103,9 @@ struct InstallationFailure {
   }
 
   private static func shortened(_ line: Substring) -> String {
+    // uv lists those versions on the next lines.
     let statement: String = line.components(separatedBy: ", we can conclude")[0].trimmingCharacters(in: .whitespaces)
+      .replacing("only the following versions", with: "only other versions").replacing(" are available:", with: " are available")
     return String(statement.trimmingPrefix("And because ").trimmingPrefix("Because ").prefix(200))
   }
 

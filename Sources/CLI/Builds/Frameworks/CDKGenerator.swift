@@ -84,11 +84,14 @@ struct CDKGenerator {
           tools.context.progress("Trying again, with SSM parameters read after the synthesis")
           continue
         }
-        let documented: [(String, String)] = documentedContext(in: tools.context) + sampledContext
         let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
         // An application may create the stack with its API only for a stage that the context names.
         let lacksStack: Bool = "\(error)".hasSuffix(CDKAssembly.absenceStep)
         let keys: [String] = lacksStack ? ToolFailure.contextKeys(in: read) : tools.lastFailure?.contextKeys ?? []
+        // A production stage must not replace the application's own default.
+        let documented: [(String, String)] = (documentedContext(in: tools.context) + sampledContext).filter { key, value in
+          !["prod", "production"].contains(value.lowercased()) || !ToolFailure.hasDefault(forContext: key, in: read)
+        }
         var added: [String: String] = [:]
         var variables: [String: String] = [:]
         // Placeholders come last, because one for an optional setting changes the application.

@@ -61,6 +61,12 @@ struct ToolFailure {
     return failure.contextKeys
   }
 
+  /// Whether one of these source files has a text as the default for this context.
+  static func hasDefault(forContext key: String, in files: [String]) -> Bool {
+    let pattern: String = #"get_context\(\s*['"]\#(NSRegularExpression.escapedPattern(for: key))['"]\) or ['"]\w"#
+    return files.filter { $0.hasSuffix(".py") }.contains { BuildFiles.text($0)?.range(of: pattern, options: .regularExpression) != nil }
+  }
+
   /// With those that the error demands or was traced to, and those with a default such as `YOUR_DOMAIN`.
   var suspectedVariables: [String] {
     let traced: [Substring] = (advice ?? "").components(separatedBy: "--env ").dropFirst().map { $0.prefix { $0 != "=" } }
@@ -81,7 +87,8 @@ struct ToolFailure {
         && matches(#"^TypeError: (can only concatenate|(list|string|tuple) indices|'(str|int|list|dict)' object is not)"#)
     // The CDK's generated code also fails in its calls of typeguard, whose release can be open.
     let isWrongCall: Bool = isRaisedInCDK && matches("^(Type|Attribute)Error") && !matches("check_type|typeguard")
-    return lacksInput || misusesValue || isPinned && (isRefused || isOwnMistake || isWrongCall || lacksOwnAttribute)
+    let lacksVariable: Bool = advice?.contains("because nothing sets ") == true
+    return lacksInput || lacksVariable || misusesValue || isPinned && (isRefused || isOwnMistake || isWrongCall || lacksOwnAttribute)
   }
 
   /// Whether an object of one of the project's classes lacks an attribute.

@@ -8,6 +8,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import warnings
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -107,6 +108,8 @@ def add_own_package() -> None:
 
 
 add_own_package()
+# Some releases of the CDK cause dozens of these, and the user can do nothing about them.
+warnings.filterwarnings("ignore", "Typeguard cannot check")
 if hasattr(sys, "addaudithook"):  # Since Python 3.8.
     sys.addaudithook(notice)
 for owner, names in ((os.path, ("exists", "lexists", "isfile", "isdir")), (pathlib.Path, ("exists", "is_file", "is_dir"))):

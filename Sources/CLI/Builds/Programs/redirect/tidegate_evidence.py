@@ -15,7 +15,7 @@ import tidegate_project as project
 import tidegate_tracing as tracing
 from tidegate_exits import raise_step
 from tidegate_mistakes import failed_statement, operands, refusal_step, similar, visible_cause
-from tidegate_packages import content_step, innermost, mismatch_step
+from tidegate_packages import content_step, innermost, load_step, mismatch_step
 from tidegate_rules import rules
 from tidegate_tracing import bindings, lookup_step, quoted, source, statement, suppliers, trace
 
@@ -205,6 +205,9 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
     cause = cause or next((origin for name, origin in origins if name.lower().split("_")[-1] in demanded), "")
     call += next((f"; if `{name}` must not be None: {origin}" for name, origin in origins if origin), "")
     package, version = project.release(innermost(error).f_code.co_filename)
+    is_import = isinstance(node, (ast.Import, ast.ImportFrom))
+    if package and is_import and type(error) in (AssertionError, AttributeError, TypeError) and not mismatch_step(error, values):
+        return load_step(package, version), "", cause
     if package and type(error) in (KeyError, IndexError, AttributeError, TypeError):
         inside = f"this arose in {innermost(error).f_code.co_name}() of {package} {version}"
         mismatch = mismatch_step(error, values)

@@ -40,6 +40,12 @@ def mismatch_step(error: BaseException, values: "dict[str, Any]") -> str:
     return f"{user} {version} probably does not fit {owner} {installed}; require {user}>{version}, or pin the {owner} that it was made for"
 
 
+def load_step(package: str, version: str) -> str:
+    """For an import that fails inside a package. The project has passed it nothing, so the releases are the likely cause."""
+    python = f"Python {sys.version_info[0]}.{sys.version_info[1]}"
+    return f"{package} {version} fails to load on {python}; require {package}>{version}, or use the Python and packages of its time"
+
+
 def content_step(error: BaseException, values: "dict[str, Any]") -> str:
     """The start of a step for a package that fails on a file which the function has written, such as an upload."""
     files = [name for name, value in values.items() if type(value) is str and value.startswith("/tmp/") and os.path.isfile(value)]
