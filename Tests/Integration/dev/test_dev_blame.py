@@ -315,6 +315,16 @@ def handler(event, context):
             self.assertIn("pass --env SHARDS=", done.stderr)
             self.assertEqual("context:env=prod" in done.stdout + done.stderr, is_used)
 
+    def test_a_validation_expression_that_no_audience_matches_is_named(self) -> None:
+        users = {"UserPoolArn": "arn:aws:cognito-idp:us-east-1:000000000000:userpool/us-east-1_abcdefghi",
+                 "Identity": {"ValidationExpression": "^Bearer [a-z]+$"}}
+        event = {"Type": "Api", "Properties": {"Path": "/hello", "Method": "GET", "Auth": {"Authorizer": "Users"}}}
+        stack = template(Hello=python(Events={"Get": event})) | {"Globals": {"Api": {"Auth": {"Authorizers": {"Users": users}}}}}
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE})
+        token = command("token", folder=self.folder).stdout.strip()
+        self.assertEqual(dev.get("/Prod/hello", [("Authorization", token)]).status, 401)
+        dev.wait_for("validation expression must match the token's `aud`")
+
     def test_a_hint_names_all_absent_imports(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=python()), "src/near.py": "",
                           "src/index.py": "import far\nimport csv\nimport near\nfrom remote.forms import Form"})

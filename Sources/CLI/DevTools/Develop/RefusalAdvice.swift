@@ -192,16 +192,20 @@ struct RefusalAdvice: Sendable {
       return "\(cause); sign it (as cognito:test for a Cognito identity): curl --aws-sigv4 aws:amz:\(region):execute-api --user test:test"
     }
     if error.type == .missingAuthenticationToken { return unrouted }
+    let checks: [String] = matched.flatMap(RefusalAdvice.protections)
+    let authorizers = definitions.values.flatMap(\.authorizers).filter { each in checks.contains { $0.hasSuffix(" " + each.name) } }
     if let arguments = RefusalAdvice.tokenArguments(for: matched).first {
+      if reason.hasSuffix("valid audience"), authorizers.contains(where: { $0.value.identityValidationExpression?.isEmpty == false }) {
+        return "\(reason); as at AWS, a Cognito authorizer's validation expression must match the token's `aud`, which is the id of its "
+          + "app client; correct or remove that expression, or use a token of a client that it matches"
+      }
       return "\(reason); get a token with `tidegate token \(arguments)`"
     }
-    let checks: [String] = matched.flatMap(RefusalAdvice.protections)
     if checks.isEmpty { return general }
     let fields: String = exchange.identityFields.joined(separator: " and the ")
     let start: String = "\(reason) (\(checks.joined(separator: ", "))); "
     guard !fields.isEmpty else { return start + RefusalAdvice.step(after: error.type) }
     let step: String = "send credentials that the authorizer accepts in the \(fields)"
-    let authorizers = definitions.values.flatMap(\.authorizers).filter { each in checks.contains { $0.hasSuffix(" " + each.name) } }
     let isUncached: Bool = !authorizers.isEmpty && authorizers.allSatisfy { $0.value.resultTTLSeconds == 0 }
     // This is AWS's message for a policy that neither allows nor denies the route.
     guard error.message == "User is not authorized to access this resource" else {
