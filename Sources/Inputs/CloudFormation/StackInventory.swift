@@ -222,7 +222,7 @@ public struct StackInventory: Sendable {
       if (scheme.unresolved + resource.doubts).isEmpty { authorizers[resource.physicalID] = scheme.json }
     case "AWS::ApiGateway::Resource":
       pathParts[resource.physicalID] = resource["PathPart"].knownText.map { (resource["ParentId"].text ?? "", $0) }
-    case "AWS::Cognito::UserPoolUser": derivedValues[id] = resource["Username"].knownText
+    case "AWS::Cognito::UserPoolUser": derivedValues[id] = resource["Username"].isNull ? id : resource["Username"].knownText
     case "AWS::Logs::LogGroup":
       let name: String = resource["LogGroupName"].knownText ?? generated
       derivedValues[id] = name

@@ -304,15 +304,16 @@ def handler(event, context):
         dev.get("/hello")
         dev.wait_for("elder 1.0 fails to load on Python 3.")
 
-    def test_a_documented_production_stage_does_not_replace_the_default_of_a_cdk_application(self) -> None:
+    def test_an_unset_variable_does_not_move_a_cdk_application_to_production(self) -> None:
         self.use_any_installer()
         wheel(self.wheels, "aws_cdk_lib", "1.0", code="def try_get_context(name): pass")
-        for default, is_used in (("", True), (" or 'dev'", False)):
-            code = f"import os, aws_cdk_lib\nstage = aws_cdk_lib.try_get_context('env'){default}\nint(os.getenv('SHARDS'))"
+        unset = "int(os.getenv('SHARDS'))"
+        for default, mistake, is_used in (("", unset, True), (" or 'dev'", unset, False), (" or 'dev'", "{'prod': 1}[stage]", True)):
+            code = f"import os, aws_cdk_lib\nstage = aws_cdk_lib.try_get_context('env'){default}\n{mistake}"
             folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": code, "requirements.txt": "aws-cdk-lib",
                                    "README.md": "```\ncdk deploy -c env=prod\n```"})
             done = command("dev", folder=folder, environment=self.environment)
-            self.assertIn("pass --env SHARDS=", done.stderr)
+            self.assertEqual("pass --env SHARDS=" in done.stderr, mistake == unset)
             self.assertEqual("context:env=prod" in done.stdout + done.stderr, is_used)
 
     def test_a_validation_expression_that_no_audience_matches_is_named(self) -> None:

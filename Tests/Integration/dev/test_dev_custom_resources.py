@@ -61,8 +61,10 @@ class CustomResources(Case):
     def test_a_declared_user_gets_its_group_and_its_password(self) -> None:
         pool = {"UserPoolId": {"Ref": "Pool"}}
         call = {"service": "CognitoIdentityServiceProvider", "action": "adminSetUserPassword",
-                "parameters": {"UserPoolId": "${Pool}", "Username": "${Grace}", "Password": "Her-own-password-1", "Permanent": True}}
-        files = project(Pool=resource("Cognito::UserPool"), Group=resource("Cognito::UserPoolGroup", **pool, GroupName="admins"),
+                "parameters": {"UserPoolId": "${Pool}", "Username": "${Grace}", "Password": "Her-own-password-which-is-long-1",
+                               "Permanent": True}}
+        files = project(Pool=resource("Cognito::UserPool", Policies={"PasswordPolicy": {"MinimumLength": 30}}),
+                        Group=resource("Cognito::UserPoolGroup", **pool, GroupName="admins"),
                         Ada=resource("Cognito::UserPoolUser", **pool, Username="ada", UserAttributes=[{"Name": "name", "Value": "Ada"}]))
         files["template.yaml"]["Resources"] |= {
             "Member": resource("Cognito::UserPoolUserToGroupAttachment", **pool, GroupName={"Ref": "Group"}, Username={"Ref": "Ada"}),
@@ -73,9 +75,12 @@ class CustomResources(Case):
         [member] = self.probe("aws('cognito-idp').list_users_in_group(UserPoolId=env['Pool'], GroupName='admins')['Users']")
         self.assertEqual(member["Username"], self.probe("env['Ada']"))
         self.assertIn({"Name": "name", "Value": "Ada"}, member["Attributes"])
-        for arguments, status in ((["ada"], 0), (["grace"], 1), (["grace", "--password", "Her-own-password-1"], 0)):
+        own = ["--password", "Her-own-password-which-is-long-1"]
+        for arguments, status in ((["ada", *own], 0), (["grace"], 1), (["grace", *own], 0)):
             done = command("token", "--user", *arguments, folder=self.folder)
             self.assertEqual(done.returncode, status, done.stderr)
+        attributes = self.probe("aws('cognito-idp').admin_get_user(UserPoolId=env['Pool'], Username='ada')['UserAttributes']")
+        self.assertIn({"Name": "email", "Value": "ada@example.com"}, attributes)
 
     @full_only
     def test_the_assets_of_an_existing_cdk_out_are_uploaded_without_their_function(self) -> None:

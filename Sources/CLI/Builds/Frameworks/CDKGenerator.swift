@@ -88,9 +88,10 @@ struct CDKGenerator {
         // An application may create the stack with its API only for a stage that the context names.
         let lacksStack: Bool = "\(error)".hasSuffix(CDKAssembly.absenceStep)
         let keys: [String] = lacksStack ? ToolFailure.contextKeys(in: read) : tools.lastFailure?.contextKeys ?? []
-        // A production stage must not replace the application's own default.
+        // An unset variable is no reason to replace the application's default stage with production.
+        let keepsDefault: Bool = tools.lastFailure?.lacksVariable == true
         let documented: [(String, String)] = (documentedContext(in: tools.context) + sampledContext).filter { key, value in
-          !["prod", "production"].contains(value.lowercased()) || !ToolFailure.hasDefault(forContext: key, in: read)
+          !(keepsDefault && ["prod", "production"].contains(value.lowercased()) && ToolFailure.hasDefault(forContext: key, in: read))
         }
         var added: [String: String] = [:]
         var variables: [String: String] = [:]

@@ -75,6 +75,8 @@ struct ToolFailure {
     return variables + blank + (traced + demanded).map(String.init)
   }
 
+  var lacksVariable: Bool { advice?.contains("because nothing sets ") == true }
+
   /// Whether a CDK application would fail alike with the releases of another date.
   /// - Parameter isPinned: whether all dates have the same CDK.
   func persists(isPinned: Bool) -> Bool {
@@ -87,7 +89,6 @@ struct ToolFailure {
         && matches(#"^TypeError: (can only concatenate|(list|string|tuple) indices|'(str|int|list|dict)' object is not)"#)
     // The CDK's generated code also fails in its calls of typeguard, whose release can be open.
     let isWrongCall: Bool = isRaisedInCDK && matches("^(Type|Attribute)Error") && !matches("check_type|typeguard")
-    let lacksVariable: Bool = advice?.contains("because nothing sets ") == true
     return lacksInput || lacksVariable || misusesValue || isPinned && (isRefused || isOwnMistake || isWrongCall || lacksOwnAttribute)
   }
 

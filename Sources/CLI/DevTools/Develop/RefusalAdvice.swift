@@ -196,8 +196,8 @@ struct RefusalAdvice: Sendable {
     let authorizers = definitions.values.flatMap(\.authorizers).filter { each in checks.contains { $0.hasSuffix(" " + each.name) } }
     if let arguments = RefusalAdvice.tokenArguments(for: matched).first {
       if reason.hasSuffix("valid audience"), authorizers.contains(where: { $0.value.identityValidationExpression?.isEmpty == false }) {
-        return "\(reason); as at AWS, a Cognito authorizer's validation expression must match the token's `aud`, which is the id of its "
-          + "app client; correct or remove that expression, or use a token of a client that it matches"
+        return "\(reason); get a token with `tidegate token \(arguments)`, with --user NAME for a local pool; if that fails too, correct "
+          + "the authorizer: as at AWS, its validation expression must match the token's `aud`, which is the id of an app client"
       }
       return "\(reason); get a token with `tidegate token \(arguments)`"
     }

@@ -17,10 +17,10 @@ struct CustomResources: Sendable {
     /// The argument of `load` in Programs/server/custom_resources.py.
     let request: JSONValue
 
-    var verb: String { CustomResources.poolActions[entry.type] == nil ? "Ran" : "Created" }
+    var verb: String { CustomResources.poolActions[entry.type] == nil ? "Ran" : "Applied" }
   }
 
-  /// By resource type. These wait until functions are served, because a new user runs the pool's triggers.
+  /// By resource type. The local server's CloudFormation lacks these, so its API is called.
   private static let poolActions: [String: JSONValue] = [
     "AWS::Cognito::UserPoolUser": "adminCreateUser", "AWS::Cognito::UserPoolUserToGroupAttachment": "adminAddUserToGroup",
   ]
@@ -57,7 +57,9 @@ struct CustomResources: Sendable {
       }
       for entry in entries where types.contains(entry.type) && logicalIDs.insert(entry.logicalID).inserted {
         let subject: String = CustomResources.subject(entry)
-        warnings.append("warning: \(subject) does not run; if it loads data, do that with --setup")
+        let isCustom: Bool = CustomResources.poolActions[entry.type] == nil
+        let problem: String = isCustom ? "does not run; if it loads data, do that" : "needs a local pool and all its values; or create it"
+        warnings.append("warning: \(subject) \(problem) with --setup")
       }
     }
   }
@@ -97,6 +99,7 @@ struct CustomResources: Sendable {
     let poolCall: JSONValue? = CustomResources.poolActions[entry.type].map {
       ["service": "cognito", "action": $0, "parameters": properties]
     }
+    if poolCall != nil, !namesStore(properties[at: "UserPoolId"].text(), of: stacks) { return nil }
     let call: JSONValue = poolCall ?? (try? JSONValue.parse(properties[at: "Create"].stringValue ?? "")) ?? properties[at: "Create"]
     let action: String = call["action"]?.stringValue ?? ""
     let invoked: JSONValue = action.lowercased().hasPrefix("invoke") ? call[at: "parameters"][at: "FunctionName"] : .null

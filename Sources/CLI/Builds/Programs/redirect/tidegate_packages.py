@@ -43,7 +43,8 @@ def mismatch_step(error: BaseException, values: "dict[str, Any]") -> str:
 def load_step(package: str, version: str) -> str:
     """For an import that fails inside a package. The project has passed it nothing, so the releases are the likely cause."""
     python = f"Python {sys.version_info[0]}.{sys.version_info[1]}"
-    return f"{package} {version} fails to load on {python}; require {package}>{version}, or use the Python and packages of its time"
+    step = f"supply any setting that the error names; otherwise require {package}>{version}, or use the Python and packages of its time"
+    return f"{package} {version} fails to load on {python}; {step}"
 
 
 def content_step(error: BaseException, values: "dict[str, Any]") -> str:

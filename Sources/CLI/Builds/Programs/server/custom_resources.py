@@ -185,7 +185,7 @@ def load(request: Message) -> dict[str, bool]:
         if request.get("function"):
             invoke(request["function"], call["parameters"].get("Payload", "{}"))
         elif request["type"] == "AWS::Cognito::UserPoolUser":
-            create_declared(as_text(call["parameters"]))
+            create_declared(request["id"], as_text(call["parameters"]))
         else:
             call_service(call)
     elif request["type"] == "Custom::Trigger":

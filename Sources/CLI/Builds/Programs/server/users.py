@@ -25,18 +25,16 @@ def token(request: dict[str, Any]) -> dict[str, str]:
         raise RuntimeError(f"{reason}; {step}, or get a test token, which runs no trigger: tidegate token {options}") from error
 
 
-def create_declared(properties: dict[str, Any]) -> None:
-    """For an `AWS::Cognito::UserPoolUser`. AWS would mail it a temporary password, so it gets the usual local one."""
+def create_declared(logical_id: str, properties: dict[str, Any]) -> None:
+    """For an `AWS::Cognito::UserPoolUser`. As at AWS, it must choose a password at its first sign-in."""
     cognito = client("cognito-idp")
-    user = {"UserPoolId": properties["UserPoolId"], "Username": properties["Username"]}
-    attributes = properties.get("UserAttributes", [])
-    inputs = {name: properties[name] for name in ("ValidationData", "ClientMetadata") if name in properties}
+    user = {"UserPoolId": properties["UserPoolId"], "Username": properties.get("Username", logical_id),
+            "UserAttributes": properties.get("UserAttributes", [])}
     try:
-        cognito.admin_create_user(**user, **inputs, UserAttributes=attributes, MessageAction="SUPPRESS")
+        # A policy can demand 99 characters.
+        cognito.admin_create_user(**user, TemporaryPassword=PASSWORD * 4, MessageAction="SUPPRESS")
     except cognito.exceptions.UsernameExistsException:
-        cognito.admin_update_user_attributes(**user, UserAttributes=attributes)
-    else:
-        cognito.admin_set_user_password(**user, Password=PASSWORD, Permanent=True)
+        cognito.admin_update_user_attributes(**user)
 
 
 def with_scopes(access_token: str, scopes: list[str], pool_id: str) -> str:
@@ -66,16 +64,23 @@ def sign_in(request: dict[str, Any]) -> dict[str, str]:
     def listed(attributes: dict[str, str]) -> list[dict[str, str]]:
         return [{"Name": key, "Value": value} for key, value in attributes.items()]
 
+    defaults = {item["Name"]: "+15555550100" if item["Name"] == "phone_number" else request["user"]
+                for item in pool.get("SchemaAttributes", []) if item.get("Required") in (True, "true") and item["Name"] != "sub"}
+    defaults["email"] = email
     try:
-        is_confirmed = cognito.admin_get_user(**user)["UserStatus"] != "UNCONFIRMED"
+        known = cognito.admin_get_user(**user)
+        is_confirmed = known["UserStatus"] != "UNCONFIRMED"
+        if known["UserStatus"] == "FORCE_CHANGE_PASSWORD":
+            cognito.admin_set_user_password(**user, Password=password, Permanent=True)
+            present = {item["Name"] for item in known["UserAttributes"]}
+            if absent := {key: value for key, value in defaults.items() if key not in present}:
+                cognito.admin_update_user_attributes(**user, UserAttributes=listed(absent))
         if request["attributes"]:
             cognito.admin_update_user_attributes(**user, UserAttributes=listed(request["attributes"]))
     except cognito.exceptions.UserNotFoundException:
-        required = {item["Name"]: "+15555550100" if item["Name"] == "phone_number" else request["user"]
-                    for item in pool.get("SchemaAttributes", []) if item.get("Required") in (True, "true") and item["Name"] != "sub"}
         is_confirmed = cognito.sign_up(
             ClientId=client_id, Username=name, Password=password, **({"SecretHash": proof} if proof else {}),
-            UserAttributes=listed({**required, "email": email, **request["attributes"]}))["UserConfirmed"]
+            UserAttributes=listed(defaults | request["attributes"]))["UserConfirmed"]
     if not is_confirmed:
         cognito.admin_confirm_sign_up(**user)
     for group in request["groups"]:
