@@ -58,7 +58,8 @@ struct CustomResources: Sendable {
       for entry in entries where types.contains(entry.type) && logicalIDs.insert(entry.logicalID).inserted {
         let subject: String = CustomResources.subject(entry)
         let isCustom: Bool = CustomResources.poolActions[entry.type] == nil
-        let problem: String = isCustom ? "does not run; if it loads data, do that" : "needs a local pool and all its values; or create it"
+        let problem: String =
+          isCustom ? "does not run; if it loads data, do that" : "lacks a value or a local pool; supply that, or create the resource"
         warnings.append("warning: \(subject) \(problem) with --setup")
       }
     }
