@@ -89,6 +89,12 @@ class LocalServices(Case):
         self.probe("table().put_item(Item={'id': 'a', 'tags': list('abcd')})")
         updated = self.probe("table().update_item(Key={'id': 'a'}, UpdateExpression='REMOVE tags[0], tags[1]', ReturnValues='ALL_NEW')")
         self.assertEqual(updated["Attributes"]["tags"], ["c", "d"])
+        whole = {"Put": {"Item": {"id": {"S": "b"}}}}
+        for faulty in ({"Put": {"Item": {"Id": {"S": "c"}}}}, {"Delete": {"Key": {"id": {"S": "a"}, "day": {"S": "1"}}}}):
+            actions = f"[{{kind: each[kind] | {{'TableName': table().name}} for kind in each}} for each in {[whole, faulty]}]"
+            self.assertIn("[None, ValidationError]", self.probe(f"aws('dynamodb').transact_write_items(TransactItems={actions})", 500))
+        self.assertEqual(self.probe("[each['id'] for each in table().scan()['Items']]"), ["a"])
+        self.assertRegex(self.dev.process.output, r"hint: .*TransactItems\[1\] does not have the key .* exactly id \(S\)")
         unchecked = "__import__('boto3').client('dynamodb', config=__import__('botocore').config.Config(parameter_validation=False))"
         request = {"TableName": "unsized", "ProvisionedThroughput": {"ReadCapacityUnits": None, "WriteCapacityUnits": None},
                    "KeySchema": keys("sort"), "AttributeDefinitions": [{"AttributeName": n, "AttributeType": "S"} for n in ("id", "sort")]}

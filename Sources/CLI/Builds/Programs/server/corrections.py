@@ -1,4 +1,5 @@
 """Makes MiniStack follow AWS where correct applications would notice the difference. Importing this module applies the changes."""
+import contextlib
 import functools
 import html
 import json
@@ -54,6 +55,27 @@ def refuse_null_capacity(original: Function, request: Document) -> Any:
     if isinstance(capacity, dict):
         request = {**request, "ProvisionedThroughput": {name: units or 0 for name, units in capacity.items()}}
     return original(request)
+
+
+def key_problem(action: Document) -> str:
+    """For one action of a transaction. Empty also if the action is malformed or its table is absent, which MiniStack reports."""
+    with contextlib.suppress(LookupError, TypeError, AttributeError, ValueError):
+        [(kind, given)] = action.items()
+        table = dynamodb._tables[dynamodb._normalize_table_name(given["TableName"])]
+        names = [each["AttributeName"] for each in table["KeySchema"]]
+        if kind != "Put":
+            return "" if set(given["Key"]) == set(names) else "The provided key element does not match the schema"
+        if absent := [name for name in names if name not in given["Item"]]:
+            return f"One or more parameter values were invalid: Missing the key {absent[0]} in the item"
+    return ""
+
+
+@replaces(dynamodb, "_transact_write_items", "_transact_get_items")
+def require_whole_keys(original: Function, request: Document) -> Any:
+    """MiniStack takes an absent key attribute for an empty one, so such items would overwrite each other."""
+    problems = [key_problem(action) for action in request.get("TransactItems") or []]
+    reasons = {index: problem for index, problem in enumerate(problems) if problem}
+    return dynamodb._transact_validation_cancel_response(len(problems), reasons) if reasons else original(request)
 
 
 @replaces(dynamodb, "_query", "_scan")

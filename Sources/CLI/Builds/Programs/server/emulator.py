@@ -1,5 +1,6 @@
 """Runs MiniStack in this process. It replaces some of MiniStack's private functions, so it fits only the pinned version."""
 import asyncio
+import contextlib
 import contextvars
 import json
 import os
@@ -27,7 +28,7 @@ import storage  # noqa: E402
 import tables  # noqa: E402
 import workflows  # noqa: E402, F401
 from ministack import app  # noqa: E402
-from ministack.services import cognito, lambda_svc, s3, secretsmanager, ses, sqs  # noqa: E402
+from ministack.services import cognito, dynamodb, lambda_svc, s3, secretsmanager, ses, sqs  # noqa: E402
 
 SAVE_SECONDS: int = 5
 CREATION_SECONDS: int = 2
@@ -218,6 +219,19 @@ def save(is_last: bool = False) -> None:
     is_changed = not storage.save(is_last)
 
 
+def cancelled_key(request: bytes, response: bytes) -> str:
+    """The obstacle for a transaction with a wrong key. The message of its error does not say which action or key is wrong."""
+    with contextlib.suppress(LookupError, TypeError, ValueError):
+        for index, reason in enumerate(json.loads(response)["CancellationReasons"]):
+            if re.search("Missing the key|mismatch for key|not match the schema", reason.get("Message", "")):
+                [action] = json.loads(request)["TransactItems"][index].values()
+                table = dynamodb._tables[action["TableName"]]
+                types = {each["AttributeName"]: each["AttributeType"] for each in table["AttributeDefinitions"]}
+                key = " and ".join(f"{each['AttributeName']} ({types[each['AttributeName']]})" for each in table["KeySchema"])
+                return f"TransactItems[{index}] does not have the key of the table {table['TableName']}; make its key exactly {key}"
+    return ""
+
+
 def absent_resource(host: str, path: str, target: bytes, request: bytes, response: bytes) -> tuple[str, str]:
     """The kind of obstacle, and its description."""
     found = None
@@ -232,6 +246,8 @@ def absent_resource(host: str, path: str, target: bytes, request: bytes, respons
     # GetParameters succeeds, and lists those that are absent.
     if invalid := re.search(rb'"InvalidParameters": ?\["([\w./-]+)', response):
         found = "parameter", invalid[1].decode()
+    if b"CancellationReasons" in response:
+        return "", cancelled_key(request, response)
     if b"does not match schema type" in response:
         return "", tables.mistyped_key(request)
     if not found:
