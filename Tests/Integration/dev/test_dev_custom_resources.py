@@ -69,8 +69,9 @@ class CustomResources(Case):
         files["template.yaml"]["Resources"] |= {
             "Member": resource("Cognito::UserPoolUserToGroupAttachment", **pool, GroupName={"Ref": "Group"}, Username={"Ref": "Ada"}),
             "Password": {"Type": "Custom::AWS", "Properties": {"ServiceToken": "absent", "Create": sub(json.dumps(call))}},
-            "Grace": resource("Cognito::UserPoolUser", **pool, Username="grace")}
+            "Grace": resource("Cognito::UserPoolUser", **pool, Username="grace", MessageAction="SUPPRESS", ForceAliasCreation=True)}
         dev = self.serve(files)
+        self.assertEqual(re.findall(r"(\w+) have no effect here: (.*)", dev.process.output), [("Grace", "ForceAliasCreation")])
         self.assertNotRegex(dev.process.output, "skipped|failed|placeholder")
         [member] = self.probe("aws('cognito-idp').list_users_in_group(UserPoolId=env['Pool'], GroupName='admins')['Users']")
         self.assertEqual(member["Username"], self.probe("env['Ada']"))

@@ -54,6 +54,7 @@ struct CustomResources: Sendable {
         loaders.append(loader)
         logicalIDs.insert(entry.logicalID)
         types.insert(entry.type)
+        if loader.kind == .user { warnings += CustomResources.warningsAboutProperties(ofUser: entry) }
       }
       for entry in entries where types.contains(entry.type) && logicalIDs.insert(entry.logicalID).inserted {
         let subject: String = CustomResources.subject(entry)
@@ -86,6 +87,16 @@ struct CustomResources: Sendable {
       if loader.kind == .call { postponed.append(loader) } else { report(warning) }
     }
     postponed.compactMap(failure).forEach(report)
+  }
+
+  /// The local server sends no invitation and runs no trigger for a declared user.
+  private static func warningsAboutProperties(ofUser entry: StackInventory.Entry) -> [String] {
+    let ignored: [JSONMember] = entry.properties.members.filter {
+      let suppressesInvitation: Bool = $0.name == "MessageAction" && $0.value == "SUPPRESS"
+      return !["UserPoolId", "Username", "UserAttributes"].contains($0.name) && !suppressesInvitation
+    }
+    let names: String = ignored.map { Shown.text($0.name) }.joined(separator: ", ")
+    return ignored.isEmpty ? [] : ["warning: these properties of \(subject(entry)) have no effect here: \(names)"]
   }
 
   private static func subject(_ entry: StackInventory.Entry) -> String {

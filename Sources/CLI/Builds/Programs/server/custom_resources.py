@@ -11,10 +11,10 @@ import zipfile
 from collections.abc import Iterator
 from typing import Any
 
+import users
 from botocore.exceptions import ClientError, ParamValidationError
 from resources import REGION, client, deploy, settled_status, typed
 from settings import SETTINGS
-from users import create_declared
 
 Message = dict[str, Any]
 FILES_MAX: int = 300
@@ -133,18 +133,7 @@ def write_item(action: str, store: str, item: Message, root: pathlib.Path) -> No
         headers = {name.title().replace("_", ""): as_text(item[name]) for name in OBJECT_HEADERS & item.keys()}
         client("s3").put_object(Bucket=store, Key=re.sub("/+", "/", str(item["key"])).lstrip("/"), Body=body, **headers)
     else:
-        cognito = client("cognito-idp")
-        user = {"UserPoolId": store, "Username": item["username"]}
-        schema = {each["Name"] for each in cognito.describe_user_pool(UserPoolId=store)["UserPool"].get("SchemaAttributes", [])}
-        attributes = [{"Name": f"custom:{name}" if f"custom:{name}" in schema else name, "Value": value}
-                      for name, value in as_text(item.get("attributes", {})).items()]
-        try:
-            cognito.admin_create_user(**user, UserAttributes=attributes, MessageAction="SUPPRESS")
-        except cognito.exceptions.UsernameExistsException:
-            cognito.admin_update_user_attributes(**user, UserAttributes=attributes)
-        if password := item.get("password") or item.get("temporary_password"):
-            cognito.admin_set_user_password(**user, Password=str(password), Permanent="password" in item)
-        (cognito.admin_disable_user if item.get("enabled") in (False, "false") else cognito.admin_enable_user)(**user)
+        users.create_from_terraform(store, as_text(item))
 
 
 def write_items(action: str, store: str, items: dict[str, str], root: pathlib.Path) -> bool:
@@ -185,7 +174,7 @@ def load(request: Message) -> dict[str, bool]:
         if request.get("function"):
             invoke(request["function"], call["parameters"].get("Payload", "{}"))
         elif request["type"] == "AWS::Cognito::UserPoolUser":
-            create_declared(request["id"], as_text(call["parameters"]))
+            users.create_from_template(request["id"], as_text(call["parameters"]))
         else:
             call_service(call)
     elif request["type"] == "Custom::Trigger":

@@ -1,4 +1,4 @@
-"""Signs a user of a pool up and in, for `tidegate token --user`."""
+"""Creates the users that a project declares, and signs a user up and in for `tidegate token --user`."""
 import base64
 import contextlib
 import hmac
@@ -25,16 +25,32 @@ def token(request: dict[str, Any]) -> dict[str, str]:
         raise RuntimeError(f"{reason}; {step}, or get a test token, which runs no trigger: tidegate token {options}") from error
 
 
-def create_declared(logical_id: str, properties: dict[str, Any]) -> None:
-    """For an `AWS::Cognito::UserPoolUser`. As at AWS, it must choose a password at its first sign-in."""
+def create_or_update(user: dict[str, str], attributes: list[dict[str, str]]) -> None:
+    """As at AWS, a new user must choose a password at its first sign-in."""
     cognito = client("cognito-idp")
-    user = {"UserPoolId": properties["UserPoolId"], "Username": properties.get("Username", logical_id),
-            "UserAttributes": properties.get("UserAttributes", [])}
     try:
         # A policy can demand 99 characters.
-        cognito.admin_create_user(**user, TemporaryPassword=PASSWORD * 4, MessageAction="SUPPRESS")
+        cognito.admin_create_user(**user, UserAttributes=attributes, TemporaryPassword=PASSWORD * 4, MessageAction="SUPPRESS")
     except cognito.exceptions.UsernameExistsException:
-        cognito.admin_update_user_attributes(**user)
+        cognito.admin_update_user_attributes(**user, UserAttributes=attributes)
+
+
+def create_from_template(logical_id: str, properties: dict[str, Any]) -> None:
+    """For an `AWS::Cognito::UserPoolUser`."""
+    user = {"UserPoolId": properties["UserPoolId"], "Username": properties.get("Username", logical_id)}
+    create_or_update(user, properties.get("UserAttributes", []))
+
+
+def create_from_terraform(pool_id: str, arguments: dict[str, Any]) -> None:
+    """For an `aws_cognito_user`, whose custom attributes have no prefix."""
+    cognito = client("cognito-idp")
+    user = {"UserPoolId": pool_id, "Username": arguments["username"]}
+    schema = {each["Name"] for each in cognito.describe_user_pool(UserPoolId=pool_id)["UserPool"].get("SchemaAttributes", [])}
+    create_or_update(user, [{"Name": f"custom:{name}" if f"custom:{name}" in schema else name, "Value": value}
+                            for name, value in arguments.get("attributes", {}).items()])
+    if password := arguments.get("password") or arguments.get("temporary_password"):
+        cognito.admin_set_user_password(**user, Password=password, Permanent="password" in arguments)
+    (cognito.admin_disable_user if arguments.get("enabled") == "false" else cognito.admin_enable_user)(**user)
 
 
 def with_scopes(access_token: str, scopes: list[str], pool_id: str) -> str:
