@@ -200,13 +200,14 @@ class FirstCalls(Case):
     @full_only
     def test_hints_name_the_script_the_layer_and_the_edit(self):
         steps = {"boto3.client('dynamodb').scan(TableName=os.environ['Items'])['Items'][0]":
-                 "--setup 'python3 scripts/seed.py' or 'bash scripts/seed.sh'\n",
+                 "--setup 'python3 scripts/seed.py' or 'bash scripts/seed.sh' or 'lambda-python scripts/seed_more.py'\n",
                  "import plots": "without a layer that may have plots", "import wrapper": "without a layer that may have wrapped",
                  "from .near import name": "write `from near import` for `from .near import`",
                  "event['stocks']": """--payload '{"stocks": ...}'"""}
         cases = "".join(f"    if event['body'] == '{index}':\n        {code}\n" for index, code in enumerate(steps))
         files = project(Items=TABLE) | {"scripts/seed.py": SEED, "scripts/seed_users.py": "users.put_item()",
                                         "scripts/seed.sh": "aws dynamodb put-item --table-name items",
+                                        "scripts/seed_more.py": "import json\nfrom wrapper import items\nitems.put_item()",
                                         "src/probe.py": "import boto3, os\ndef handler(event, context):\n" + cases}
         files["src/wrapper.py"] = """exec("try: import wrapped\\nexcept ImportError: raise ImportError('it needs more')")"""
         files["template.yaml"]["Resources"]["Probe"]["Properties"]["Layers"] = ["arn:aws:lambda:us-east-1:123456789012:layer:plots:1"]

@@ -1,7 +1,6 @@
 """Searches the project for what a function lacks: a file, data, a module, a handler, a route or a package's release."""
 import _socket
 import contextlib
-import functools
 import linecache
 import os
 import re
@@ -104,23 +103,6 @@ def uncommitted(path: str) -> str:
         if any(line.strip().split("/")[-1] == wanted for line in lines_of(os.path.join(folder, ".gitignore"))):
             step = f"because .gitignore keeps {wanted} out of the repository, create {path} in the code's folder with your own values"
     return step
-
-
-@functools.lru_cache(1)
-def seed_scripts() -> "dict[str, str]":
-    """The project's scripts that load items, each with its text."""
-    files = [os.path.relpath(f"{folder}/{name}", PROJECT) for folder, names in walk(PROJECT) for name in names]
-    texts = {file: "".join(lines_of(f"{PROJECT}/{file}")) for file in files if re.search(r"(?i)(seed|populate|\bload_).*\.(py|sh)$", file)}
-    return {file: text for file, text in texts.items() if re.search("put.item|batch.write", text) and "handler(" not in text}
-
-
-def seed_step(table: str) -> str:
-    """For an absent item. A script must mention the table's subject, such as `rules` for shop-rules-dev-eu-west-1."""
-    import shlex
-    words = re.findall("[A-Za-z][a-z]{2,}", re.sub(r"(?i)table|\b(dev|prod|test|local|staging|[a-z]{2}-[a-z]+-\d)\b", " ", table))
-    scripts = sorted(file for file, text in seed_scripts().items() if words and words[-1].lower() in (file + text).lower())
-    commands = " or".join(" " + shlex.quote(("bash " if file.endswith(".sh") else "python3 ") + shlex.quote(file)) for file in scripts[:3])
-    return "write one first, or load data with --setup" + commands
 
 
 def creation_step(service: "Any", listing: str, request: "dict[str, Any]") -> str:

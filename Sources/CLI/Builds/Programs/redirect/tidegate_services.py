@@ -1,14 +1,47 @@
 """Derives a next step from a response of the local AWS server."""
+import functools
+import importlib.util
+import os
 import re
 import shlex
 import urllib.parse
 
 import tidegate_project as project
 from tidegate_inputs import event_fields, kind_of, options, placeholders, settings, tagged, variable_step, variables
+from tidegate_own_code import PROJECT
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
+
+
+@functools.lru_cache(1)
+def seed_scripts() -> "dict[str, str]":
+    """The project's scripts that load items, each with its text."""
+    files = [os.path.relpath(f"{folder}/{name}", PROJECT) for folder, names in project.walk(PROJECT) for name in names]
+    files = [file for file in files if re.search(r"(?i)(seed|populate|\bload_).*\.(py|sh)$", file)]
+    texts = {file: "".join(project.lines_of(f"{PROJECT}/{file}")) for file in files}
+    return {file: text for file, text in texts.items() if re.search("put.item|batch.write", text) and "handler(" not in text}
+
+
+def interpreter(script: str) -> str:
+    """`lambda-python` if the script imports the function's modules or packages, and nothing that the function lacks."""
+    if script.endswith(".sh"):
+        return "bash"
+    folder = os.path.dirname(f"{PROJECT}/{script}")
+    names = set(re.findall(r"(?m)^(?:import|from) (\w+)", seed_scripts()[script])) - {"boto3", "botocore", "__main__"}
+    found = [importlib.util.find_spec(name) for name in names - {each.partition(".")[0] for each in os.listdir(folder)}]
+    places = [each.origin or "namespace" for each in found if each and each.origin not in ("built-in", "frozen")]
+    needs_function = any(not place.startswith(os.path.dirname(os.__file__)) for place in places)
+    return "lambda-python" if needs_function and all(found) else "python3"
+
+
+def seed_step(table: str) -> str:
+    """For an absent item. A script must mention the table's subject, such as `rules` for shop-rules-dev-eu-west-1."""
+    words = re.findall("[A-Za-z][a-z]{2,}", re.sub(r"(?i)table|\b(dev|prod|test|local|staging|[a-z]{2}-[a-z]+-\d)\b", " ", table))
+    scripts = sorted(file for file, text in seed_scripts().items() if words and words[-1].lower() in (file + text).lower())
+    commands = " or".join(" " + shlex.quote(f"{interpreter(file)} {shlex.quote(file)}") for file in scripts[:3])
+    return "write one first, or load data with --setup" + commands
 
 
 def obstacle_step(field: str) -> str:
@@ -50,7 +83,7 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
         unfilled = re.findall(r"\{[A-Za-z_]\w*\}", str(request.get("Key")))
         if unfilled:
             return tagged("no item", "put `f` before its string if that is a variable", f"the key that is read has the text {unfilled[0]}")
-        return tagged("no item", project.seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
+        return tagged("no item", seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
     if operation in ("ListObjects", "ListObjectsV2", "ListObjectVersions") and not {"Contents", "Versions", "CommonPrefixes"} & set(result):
         # s3fs lists the name of an absent file as a folder.
         key = re.sub(r"(\.[A-Za-z]\w{1,6})/?NAME$", r"\1", request.get("Prefix", "") + "NAME")
