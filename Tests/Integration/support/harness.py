@@ -40,6 +40,7 @@ os.environ.pop("NODE_EXTRA_CA_CERTS", None)
 # `tidegate dev` stores nothing in the developer's home folder, and uses the MiniStack that ops/setup has installed.
 os.environ.update(XDG_STATE_HOME=tempfile.mkdtemp(prefix="state-"), TIDEGATE_MINISTACK_PYTHON=str(ROOT / "var/ministack/venv/bin/python3"))
 atexit.register(shutil.rmtree, os.environ["XDG_STATE_HOME"], ignore_errors=True)
+os.environ["XDG_CACHE_HOME"] = str(ROOT / "var/cache")
 
 # Marks a test or a class that takes too long for `make test`.
 full_only = unittest.skipUnless(FULL, "runs in make test-full")
