@@ -319,6 +319,26 @@ class Services(BuildCase):
             self.assert_body(dev, "2-output prod a,b root file us-east-1")
             dev.wait_for("--parameter remote=")
 
+    def test_edits_to_a_compose_file_and_its_dotenv_file_apply(self) -> None:
+        def compose(word, **others):
+            return {"serverless-compose.yml": {"services": {"shop": {"path": "shop", "params": {"word": word}}, **others}}}
+
+        dev = self.serve(compose("a") | {"shop/serverless.yml": service("${param:word} ${env:TOP}"), "shop/app.js": CODE, ".env": "TOP=1"})
+        self.assert_body(dev, "a 1")
+        write(self.folder, {".env": "TOP=2"})
+        self.assert_body(dev, "a 2")
+        write(self.folder, compose("${base.Word}", base={"path": "base", "parms": {}}))
+        self.assert_body(dev, "a 2")
+        dev.wait_for("the service base has no ")
+        resources = {"Outputs": {"Word": {"Value": "b"}}, "Resources": {"Orders": {"Type": "AWS::RDS::DBInstance"}}}
+        write(self.folder, {"base/serverless.yml": {"service": "base", "provider": {"name": "aws"}, "resources": resources}})
+        self.assert_body(dev, "b 2")
+        dev.wait_for("`parms` has no effect here")
+        dev.wait_for("Orders; run that server yourself")
+        (self.folder / "serverless-compose.yml").unlink()
+        self.assert_body(dev, "b 2")
+        dev.wait_for("remove serverless-compose.yml, restart")
+
     def test_the_version_decides_whether_compose_overrides_a_parameter(self) -> None:
         compose = {"services": {"shop": {"path": "shop", "params": {"a": "${env:WORD}", "b": "compose"}}}}
         shop = service("${param:a} ${param:b}") | {"params": {"dev": {"a": "own"}, "prod": {"b": "own"}}}

@@ -23,7 +23,7 @@ public final class BuildContext {
   /// How many installations have started in this pass.
   private(set) var installations: Int = 0
   /// The files and folders whose edits call for another pass.
-  var inputs: Set<String> = []
+  public var inputs: Set<String> = []
   /// The Python requirements that could not be installed in this pass, each as its manifest and its name.
   var failedRequirements: Set<[String]> = []
   /// Functions often share their code, so each answer is computed once in a pass.
@@ -41,7 +41,7 @@ public final class BuildContext {
     (self.root, self.sessionFolder, self.progress) = (root, sessionFolder, progress)
   }
 
-  func note(_ message: String) { if !notices.contains(message) { notices.append(message) } }
+  public func note(_ message: String) { if !notices.contains(message) { notices.append(message) } }
 
   /// For a warning that may explain a failure. A production build that fails prints no notices.
   func noteAtOnce(_ message: String) { if isProduction { once(["note", message]) { progress(message) } } else { note(message) } }

@@ -19,15 +19,7 @@ extension DevOptions {
     let context: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: folder.path) { NodeCommands.complain($0) }
     // `--stage` is meant for the other application, which may have no such parameter.
     if !hasAddedPrograms { project.parameters["stage"] = project.parameters["stage"] ?? stage }
-    if isCompose {
-      try project.evaluatePrograms([main], in: context)
-      do { services = try ComposedService.all(in: main, options: project) { NodeCommands.complain("warning: " + $0) } } catch {
-        throw FunctionError("\(error)")
-      }
-      project.composeVariables = ComposedService.variables(besides: main, options: project)
-      file = services[0].file
-      siblings = services.dropFirst().map(\.file) + project.resourceFiles
-    }
+    if isCompose { try readServices(of: main, in: context) }
     var usable: [String] = []
     var failures: [String] = []
     for each in [file ?? ""] + siblings {
@@ -53,6 +45,26 @@ extension DevOptions {
     for failure in failures { NodeCommands.complain("warning: one application is not served until you start again: \(failure)") }
     file = usable.first
     siblings = Array(usable.dropFirst())
+  }
+
+  /// Sets `services`, `file` and `siblings` from the current contents of a Compose file and of the `.env` files beside it.
+  mutating func readServices(of composeFile: String, in context: BuildContext) throws(FunctionError) {
+    let path: String = BuildFiles.absolute(composeFile)
+    let variableFiles: [String] = [".env", ".env." + (project.parameters["stage"] ?? "dev")].map { BuildFiles.parent(path) + "/" + $0 }
+    context.inputs.formUnion([path] + variableFiles)
+    // Earlier values would win over those in the files.
+    project.composeVariables = [:]
+    try project.evaluatePrograms([composeFile], in: context)
+    do { services = try ComposedService.all(in: composeFile, options: project, context: context) } catch { throw FunctionError("\(error)") }
+    project.composeVariables = ComposedService.variables(besides: composeFile, options: project)
+    file = services[0].file
+    siblings = services.dropFirst().map(\.file) + project.resourceFiles
+  }
+
+  /// Whether the files that were read again would give the stacks the same settings.
+  func hasSameReadings(as other: DevOptions) -> Bool {
+    project.evaluations == other.project.evaluations && project.composeVariables == other.project.composeVariables
+      && services == other.services
   }
 
   /// Whether programs were added to an application that the user has not asked to combine with them.

@@ -21,6 +21,8 @@ struct DevProject {
   /// By the name of a missing value: the mistake in a template that leaves it undefined. No option can supply such a value.
   private(set) var mistakes: [String: String] = [:]
   private(set) var serviceResources: [ServiceResource] = []
+  /// What was skipped in the siblings that have only data resources. The node does not get those templates, so it cannot report this.
+  private(set) var skippedInDataStacks: [TemplateFinding] = []
   private(set) var faults: [String] = []
   private(set) var configuration: JSONValue = .null
   /// The ids of the local user pools, by logical id.
@@ -52,6 +54,7 @@ struct DevProject {
         generated.append(try framework.generate(in: own, aws: reader.aws?.commandEnvironment ?? [:]))
       }
       if !generated.isEmpty { options.use(generated) }
+      if let composeFile = options.services.first?.composeFile { try options.readServices(of: composeFile, in: context) }
       notices = generated.flatMap(\.notices)
       paths = [options.file ?? ""]
       let file: String = try TemplateFile.locate(options.file ?? "")
@@ -68,7 +71,7 @@ struct DevProject {
       if usesSAM, generated.isEmpty, !root[at: "Transform"].text().contains(#""AWS::Serverless-2016-10-31""#) {
         notices.append("warning: \(file) has SAM's resource types; add `Transform: AWS::Serverless-2016-10-31` before you deploy")
       }
-      try reader.read((isTemplate ? [file] : []) + options.siblings, evaluations: options.project.evaluations)
+      try reader.read((isTemplate ? [file] : []) + options.siblings, newer: options)
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
       var seen: Set<String> = Set(notices)
       notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices).filter { seen.insert($0).inserted }
@@ -137,7 +140,10 @@ struct DevProject {
   private mutating func stack(_ stack: ProjectStack, isMain: Bool) -> Served? {
     let settings: Configuration.Stack = stack.settings
     serviceResources += stack.definition.serviceResources
-    guard isMain || stack.isServed || stack.definition.findings.contains(where: { $0.kind == .error }) else { return nil }
+    guard isMain || stack.isServed || stack.definition.findings.contains(where: { $0.kind == .error }) else {
+      skippedInDataStacks += stack.definition.findings.filter(\.listsSkippedResources)
+      return nil
+    }
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }

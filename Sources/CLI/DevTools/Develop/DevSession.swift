@@ -176,7 +176,8 @@ final class DevSession: DevelopmentSession {
     for warning in inputWarnings { output.write(warning) }
     for fault in faults { output.write("error: \(addingSteps(to: fault))") }
     output.write("The edit was not applied; still serving the previous version.")
-    let served: [String] = options.frameworks.isEmpty ? [options.file ?? ""] + options.siblings : options.frameworks.map(\.file)
+    let sources: [String] = options.frameworks.map(\.file) + options.services.prefix(1).map(\.composeFile)
+    let served: [String] = sources.isEmpty ? [options.file ?? ""] + options.siblings : sources
     if let absent = served.first(where: { !BuildFiles.exists($0) }) {
       output.write("If you meant to move or remove \(Shown.text(BuildFiles.shown(absent))), restart `tidegate dev`.")
     }
@@ -202,7 +203,8 @@ final class DevSession: DevelopmentSession {
 
   /// The node does not know that the local server has the resources which it skips, nor who waived a web ACL.
   private func warnings(_ compiled: CompiledConfiguration) -> [String] {
-    compiled.deployments.typedWarnings.compactMap { warning -> String? in
+    let skipped: [DeploymentWarning] = (project?.skippedInDataStacks ?? []).map(DeploymentWarning.finding)
+    return (compiled.deployments.typedWarnings + skipped).compactMap { warning -> String? in
       guard case .finding(let finding) = warning else { return "warning: \(warning)" }
       let text: String = RefusalAdvice.usingOptions(finding.commandLineDescription)
       return resources.resolves(finding) ? nil : "warning: \(text)" + DevSession.step(after: finding)

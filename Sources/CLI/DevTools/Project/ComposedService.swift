@@ -7,7 +7,7 @@ import Functions
 import Runtime
 
 /// `dependsOn` needs no handling, because resources are created as soon as their values are known.
-struct ComposedService: Codable, Sendable {
+struct ComposedService: Codable, Equatable, Sendable {
   private static let countMax: Int = 100
   private static let output: String = #"\$\{ *([\w-]+\.\w+) *(,[^${}]*)?\}"#
   /// A source that is not read here, such as SSM or a program. Its default must not hide that.
@@ -21,10 +21,12 @@ struct ComposedService: Codable, Sendable {
   /// Those of `stages`, which `${param:NAME}` refers to.
   let shared: [String: String]
 
-  static func all(in file: String, options: ProjectOptions, warn: (String) -> Void) throws -> [ComposedService] {
+  static func all(in file: String, options: ProjectOptions, context: BuildContext) throws -> [ComposedService] {
     let root: JSONValue = try options.document(file).root
     func check(_ section: JSONValue, known: Set<String>) {
-      for member in section.members where !known.contains(member.name) { warn("\(file): `\(Shown.text(member.name))` has no effect here") }
+      for member in section.members where !known.contains(member.name) {
+        context.note("warning: \(file): `\(Shown.text(member.name))` has no effect here")
+      }
     }
     check(root, known: ["services", "name", "stages"])
     let entries: [JSONMember] = root[at: "services"].members
@@ -44,7 +46,9 @@ struct ComposedService: Codable, Sendable {
       guard let path = entry.value[text: "path"] else { throw FunctionError("\(subject) has no `path`") }
       let folder: String = BuildFiles.absolute(path, in: BuildFiles.parent(BuildFiles.absolute(file)))
       let names: [String] = entry.value[text: "config"].map { [$0] } ?? ProjectOptions.serviceFiles + ["template.yaml", "template.yml"]
-      guard let found = names.map({ BuildFiles.absolute($0, in: folder) }).first(where: BuildFiles.exists) else {
+      let candidates: [String] = names.map { BuildFiles.absolute($0, in: folder) }
+      guard let found = candidates.first(where: BuildFiles.exists) else {
+        context.inputs.formUnion(candidates)
         throw FunctionError("\(subject) has no \(Shown.text(names[0])) in \(Shown.text(path)); correct its `path`")
       }
       let parameters: [String: String] = texts(shared + entry.value[at: "params"].members)

@@ -48,10 +48,12 @@ final class ProjectStacks {
   }
 
   /// Reads the templates again. The server is called only if one of `files` has changed.
-  /// - Parameter evaluations: newer results of the templates that are programs.
-  func read(_ templates: [String], evaluations: [String: String]? = nil) throws {
-    if let evaluations, evaluations != options.project.evaluations {
-      options.project.evaluations = evaluations
+  /// - Parameter newer: has the current results of a Compose file and of the templates that are programs.
+  func read(_ templates: [String], newer: DevOptions? = nil) throws {
+    if let newer, !newer.hasSameReadings(as: options) {
+      options.project.evaluations = newer.project.evaluations
+      options.project.composeVariables = newer.project.composeVariables
+      options.services = newer.services
       fingerprints = []
     }
     var current: [String] { templates + [String(aws?.server.hasFailed == true)] + files.map { BuildFiles.fingerprint($0) } }
