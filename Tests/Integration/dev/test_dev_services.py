@@ -91,7 +91,7 @@ class LocalServices(Case):
         self.assertEqual(updated["Attributes"]["tags"], ["c", "d"])
         whole = {"Put": {"Item": {"id": {"S": "b"}}}}
         for faulty in ({"Put": {"Item": {"Id": {"S": "c"}}}}, {"Delete": {"Key": {"id": {"S": "a"}, "day": {"S": "1"}}}}):
-            actions = f"[{{kind: each[kind] | {{'TableName': table().name}} for kind in each}} for each in {[whole, faulty]}]"
+            actions = f"[{{kind: each[kind] | {{'TableName': table().table_arn}} for kind in each}} for each in {[whole, faulty]}]"
             self.assertIn("[None, ValidationError]", self.probe(f"aws('dynamodb').transact_write_items(TransactItems={actions})", 500))
         self.assertEqual(self.probe("[each['id'] for each in table().scan()['Items']]"), ["a"])
         self.assertRegex(self.dev.process.output, r"hint: .*TransactItems\[1\] does not have the key .* exactly id \(S\)")

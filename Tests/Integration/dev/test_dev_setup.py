@@ -207,7 +207,7 @@ class FirstCalls(Case):
         cases = "".join(f"    if event['body'] == '{index}':\n        {code}\n" for index, code in enumerate(steps))
         files = project(Items=TABLE) | {"scripts/seed.py": SEED, "scripts/seed_users.py": "users.put_item()",
                                         "scripts/seed.sh": "aws dynamodb put-item --table-name items",
-                                        "scripts/seed_more.py": "import json\nfrom wrapper import items\nitems.put_item()",
+                                        "scripts/seed_more.py": "import json, wrapper\nwrapper.items.put_item()",
                                         "src/probe.py": "import boto3, os\ndef handler(event, context):\n" + cases}
         files["src/wrapper.py"] = """exec("try: import wrapped\\nexcept ImportError: raise ImportError('it needs more')")"""
         files["template.yaml"]["Resources"]["Probe"]["Properties"]["Layers"] = ["arn:aws:lambda:us-east-1:123456789012:layer:plots:1"]

@@ -330,14 +330,21 @@ class Services(BuildCase):
         write(self.folder, compose("${base.Word}", base={"path": "base", "parms": {}}))
         self.assert_body(dev, "a 2")
         dev.wait_for("the service base has no ")
-        resources = {"Outputs": {"Word": {"Value": "b"}}, "Resources": {"Orders": {"Type": "AWS::RDS::DBInstance"}}}
+        skipped = {"Role": {"Type": "AWS::IAM::Role"}, "Orders": {"Type": "AWS::RDS::DBInstance"}}
+        resources = {"Outputs": {"Word": {"Value": "b"}}, "Resources": skipped}
         write(self.folder, {"base/serverless.yml": {"service": "base", "provider": {"name": "aws"}, "resources": resources}})
         self.assert_body(dev, "b 2")
         dev.wait_for("`parms` has no effect here")
         dev.wait_for("Orders; run that server yourself")
+        self.assertNotIn("IAM::Role", dev.process.output)
         (self.folder / "serverless-compose.yml").unlink()
         self.assert_body(dev, "b 2")
         dev.wait_for("remove serverless-compose.yml, restart")
+
+    def test_a_misspelled_compose_key_is_named_when_the_start_fails(self) -> None:
+        self.project({"serverless-compose.yml": {"services": {"shop": {"pth": "shop"}}}})
+        done = command("dev", folder=self.folder, environment=self.environment)
+        self.assertRegex(done.stderr, "(?s)`pth` has no effect here.*shop has no `path`")
 
     def test_the_version_decides_whether_compose_overrides_a_parameter(self) -> None:
         compose = {"services": {"shop": {"path": "shop", "params": {"a": "${env:WORD}", "b": "compose"}}}}

@@ -33,7 +33,8 @@ public struct SetupCommand {
     if error.contains("No module named") {
       let other: String = "use a Python that has the module, as in `uv run --with PACKAGE`"
       return text.contains(SetupPython.name)
-        ? other : "for the functions' packages, write --setup '\(SetupPython.name) SCRIPT'; or \(other)"
+        ? "for a module of another function, begin the command with PYTHONPATH=$PYTHONPATH:FOLDER; or \(other)"
+        : "for the functions' packages, write --setup '\(SetupPython.name) SCRIPT'; or \(other)"
     }
     if error.range(of: "(?i)already ?(exists|owned)|(Username|Resource)Exists", options: .regularExpression) != nil {
       return "it has probably run before, and local data survives a restart, so ignore this or leave out this --setup"

@@ -19,7 +19,13 @@ extension DevOptions {
     let context: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: folder.path) { NodeCommands.complain($0) }
     // `--stage` is meant for the other application, which may have no such parameter.
     if !hasAddedPrograms { project.parameters["stage"] = project.parameters["stage"] ?? stage }
-    if isCompose { try readServices(of: main, in: context) }
+    if isCompose {
+      let own: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: folder.path) { NodeCommands.complain($0) }
+      // A misspelled key may explain a failed start.
+      defer { own.notices.forEach { NodeCommands.complain($0) } }
+      try readServices(of: main, in: own)
+      printedComposeWarnings = own.notices
+    }
     var usable: [String] = []
     var failures: [String] = []
     for each in [file ?? ""] + siblings {

@@ -47,6 +47,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
   var optionalPrograms: [String] = []
   /// Those of a Compose file, in the order of `file` and `siblings`.
   var services: [ComposedService] = []
+  var printedComposeWarnings: [String] = []
   /// The absolute path that identifies the project's stored data.
   public var projectFolder: String = ""
   /// Why the local AWS server could not be installed.

@@ -61,7 +61,7 @@ struct DevProject {
       paths = [file]
       let files: [String] = [file] + options.siblings
       try options.project.evaluatePrograms(files, in: context)
-      notices += context.notices
+      notices += context.notices.filter { !given.printedComposeWarnings.contains($0) }
       let root: JSONValue = try options.project.document(file).root
       guard root["listeners"] == nil else {
         throw DefinitionFileFault(file: file, position: nil, reason: "is a node's configuration; serve it with `tidegate run --config`")
@@ -78,6 +78,9 @@ struct DevProject {
       if reader.aws?.server.hasFailed == true { noteAbsentResources(reader) }
       let stacks: [Served] = reader.stacks.compactMap {
         stack($0, isMain: $0.settings.template == file && !reader.stacks.contains(where: \.isServed))
+      }
+      if reader.aws?.target.createsResources == true {
+        skippedInDataStacks = reader.stacks.filter { !$0.isServed }.flatMap(\.definition.findings).filter(DevProject.namesUsefulResources)
       }
       let stages: [String] = reader.stacks.flatMap(\.definition.apis).flatMap { $0.stages.map(\.name) }
       if isTemplate, let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
@@ -120,6 +123,11 @@ struct DevProject {
     }
   }
 
+  /// Whether a finding lists skipped resources that code could miss. A role serves another stack's functions without being created.
+  private static func namesUsefulResources(_ finding: TemplateFinding) -> Bool {
+    finding.listsSkippedResources && !["skipped AWS::IAM::", "skipped AWS::CDK::"].contains(where: finding.message.hasPrefix)
+  }
+
   private static func needsKey(_ definition: APIDefinition?) -> Bool {
     (definition?.resources ?? []).flatMap(\.methods).contains(where: \.operation.apiKeyRequired)
   }
@@ -140,10 +148,7 @@ struct DevProject {
   private mutating func stack(_ stack: ProjectStack, isMain: Bool) -> Served? {
     let settings: Configuration.Stack = stack.settings
     serviceResources += stack.definition.serviceResources
-    guard isMain || stack.isServed || stack.definition.findings.contains(where: { $0.kind == .error }) else {
-      skippedInDataStacks += stack.definition.findings.filter(\.listsSkippedResources)
-      return nil
-    }
+    guard isMain || stack.isServed || stack.definition.findings.contains(where: { $0.kind == .error }) else { return nil }
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }

@@ -49,7 +49,7 @@ struct ComposedService: Codable, Equatable, Sendable {
       let candidates: [String] = names.map { BuildFiles.absolute($0, in: folder) }
       guard let found = candidates.first(where: BuildFiles.exists) else {
         context.inputs.formUnion(candidates)
-        throw FunctionError("\(subject) has no \(Shown.text(names[0])) in \(Shown.text(path)); correct its `path`")
+        throw FunctionError("\(subject) has no \(Shown.text(names[0])) in \(Shown.text(path)); correct its `path` or `config`")
       }
       let parameters: [String: String] = texts(shared + entry.value[at: "params"].members)
       return ComposedService(

@@ -28,12 +28,13 @@ def interpreter(script: str) -> str:
     """`lambda-python` if the script imports the function's modules or packages, and nothing that the function lacks."""
     if script.endswith(".sh"):
         return "bash"
-    folder = os.path.dirname(f"{PROJECT}/{script}")
-    names = set(re.findall(r"(?m)^(?:import|from) (\w+)", seed_scripts()[script])) - {"boto3", "botocore", "__main__"}
-    found = [importlib.util.find_spec(name) for name in names - {each.partition(".")[0] for each in os.listdir(folder)}]
-    places = [each.origin or "namespace" for each in found if each and each.origin not in ("built-in", "frozen")]
+    neighbours = {each.partition(".")[0] for each in os.listdir(os.path.dirname(f"{PROJECT}/{script}"))}
+    imports = re.findall(r"(?m)^(?:import ([\w., ]+)|from (\w+))", seed_scripts()[script])
+    names = {name for each in imports for name in re.findall(r"(?:^|,) *(\w+)", "".join(each))} - {"boto3", "botocore", "__main__"}
+    found = {name: importlib.util.find_spec(name) for name in names}
+    places = [each.origin or "namespace" for each in found.values() if each and each.origin not in ("built-in", "frozen")]
     needs_function = any(not place.startswith(os.path.dirname(os.__file__)) for place in places)
-    return "lambda-python" if needs_function and all(found) else "python3"
+    return "lambda-python" if needs_function and all(found[name] for name in names - neighbours) else "python3"
 
 
 def seed_step(table: str) -> str:

@@ -225,7 +225,7 @@ def cancelled_key(request: bytes, response: bytes) -> str:
         for index, reason in enumerate(json.loads(response)["CancellationReasons"]):
             if re.search("Missing the key|mismatch for key|not match the schema", reason.get("Message", "")):
                 [action] = json.loads(request)["TransactItems"][index].values()
-                table = dynamodb._tables[action["TableName"]]
+                table = dynamodb._tables[dynamodb._normalize_table_name(action["TableName"])]
                 types = {each["AttributeName"]: each["AttributeType"] for each in table["AttributeDefinitions"]}
                 key = " and ".join(f"{each['AttributeName']} ({types[each['AttributeName']]})" for each in table["KeySchema"])
                 return f"TransactItems[{index}] does not have the key of the table {table['TableName']}; make its key exactly {key}"
