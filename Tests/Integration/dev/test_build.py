@@ -209,7 +209,8 @@ class Programs(BuildCase):
         del worker["Properties"]["Events"]
         folder = self.project({"template.yaml": template(Common=layer, Worker=worker, **users), "src/index.js": returning("hi"),
                                "layer/Makefile": f"build-Common:\n\t@echo 'no shelf==2 (from versions: {releases})'; false\n"})
-        with Dev(folder, environment=self.environment) as dev:
+        started_by_make = {"MAKELEVEL": "2", "MAKEFLAGS": "w"}
+        with Dev(folder, environment=self.environment | started_by_make) as dev:
             self.assert_body(dev, "hi", "/A")
             self.assertEqual(dev.process.output.count("$ make"), 1)
             self.assertIn("cannot build Common: exit code 2: no shelf==2 make", dev.process.output)
