@@ -36,6 +36,13 @@ class BrokenEntries(BuildCase):
             self.assertRegex(dev.process.output, warning)
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
+    def test_a_range_without_a_release_gets_a_whole_sentence(self) -> None:
+        wheel(self.wheels, "top", "3.0")
+        folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": "", "src/requirements.txt": "top>1.0,<3.0"})
+        done = command("build", folder=folder, environment=self.environment)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("only other versions of top are available", done.stderr)
+
     def test_other_versions_are_not_tried_if_each_needs_an_absent_library(self) -> None:
         dev = self.serve_list("top", "native==1.0")
         self.assert_body(dev, "1.0")

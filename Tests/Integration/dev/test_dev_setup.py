@@ -247,7 +247,8 @@ class Packages(BuildCase):
         files = {"template.yaml": template(Hello=python()), "src/index.py": "", "src/requirements.txt": "shelf", "seed.py": script,
                  "src/seed.py": "", "src/manage.py": script}
         dev = self.serve(files, "--setup", "lambda-python seed.py first; python3 seed.py second", "--setup", "python3 seed.py third",
-                         "--setup", "lambda-python manage.py fourth")
+                         "--setup", "lambda-python manage.py fourth", "--setup", "lambda-python -c 'import other'")
+        self.assertIn("begin the command with PYTHONPATH=$PYTHONPATH:FOLDER", dev.process.output)
         self.assertEqual(set(re.findall(r"(\w+) got 3.1 src", dev.process.output)), {"first", "fourth"})
         self.assertEqual(dev.process.output.count("write --setup 'lambda-python SCRIPT'"), 1)
 

@@ -162,7 +162,11 @@ class PluginStateMachines(Case):
         states = {"a": {"Type": "Task", "Resource": {"Ref": "sayit"}, "End": True}}
         lost = {"StartAt": "z", "States": {"a": {"Type": "Pass", "Next": "y"}}}
         dev = self.serve(project(one={"definition": lost, "events": [route("run")]},
-                                 two={"definition": {"StartAt": "a", "States": states}, "events": [route("slip")]}))
+                                 two={"definition": {"StartAt": "a", "States": states}, "events": [route("slip")]},
+                                 three={"definition": {"StartAt": "a", "States": {"a": {"Type": "Fail", "Error": "SoldOut"}}},
+                                        "events": [route("fail")]}))
+        self.post("fail")
+        dev.wait_for("failed with SoldOut\n")
         self.post("run")
         for message in ("leads to 'z'", "leads to 'y'", "sayit is not one of the `functions`", "correct that name in its definition"):
             dev.wait_for(message)
