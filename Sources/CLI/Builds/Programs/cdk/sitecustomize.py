@@ -6,6 +6,7 @@ import importlib.machinery
 import importlib.util
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import warnings
@@ -101,10 +102,13 @@ def run_command(run: "Any", args: "Any", *rest: object, **options: "Any") -> "An
 
 
 def add_own_package() -> None:
-    """uv and Poetry install a project that has a build system from its folder. It comes last, so that it hides nothing."""
+    """uv, Poetry and `pip install -e .` add a project's source folder to the import path. It comes last, so that it hides nothing."""
     with contextlib.suppress(OSError), open("pyproject.toml", "rb") as manifest:
         if b"[build-system]" in manifest.read():
             sys.path += [os.path.abspath(folder) for folder in ("src", ".")]
+    with contextlib.suppress(OSError), open("setup.py", errors="replace") as script:
+        roots = re.findall(r"""(?m)^[^#\n]*package_dir\s*=\s*{\s*(?:""|'')\s*:\s*["']([\w./-]+)["']""", script.read())
+        sys.path += map(os.path.abspath, roots)
 
 
 add_own_package()
