@@ -195,6 +195,53 @@ class Hints(BuildCase):
         for path, text in {"/Prod/": "add a route or event for /", "/Prod/a": "because only a placeholder is in API_SECRET"}.items():
             dev.get(path, fields=[("authorization", "wrong")])
             dev.wait_for(text)
+        with socket.create_connection(("127.0.0.1", dev.port)) as client:
+            client.sendall(b"\x81\x02hi\r\n\r\n")
+            dev.wait_for("ms: the client sent no valid HTTP request")
+
+    def test_the_case_of_a_header_is_named_only_if_it_matters(self) -> None:
+        code = """def handler(event, context):
+    headers = event.get("headers") or {}
+    if event["path"] == "/either":
+        size = headers.get("x-size") or headers.get("X-Size")
+        if size != "big":
+            return {"statusCode": 409}
+    size = headers.get("x-size", "")
+    if "small" not in size:
+        return {"statusCode": 400}
+"""
+        dev = self.serve({"src/index.py": code, "template.yaml": template(Hello=python("/{proxy+}", kind="Api", Timeout=60))})
+        self.assertEqual(dev.get("/Prod/either", fields=[("X-Size", "small")]).status, 409)
+        dev.wait_for("returned 409")
+        self.assertNotIn("in either case", dev.process.output)
+        self.assertEqual(dev.get("/Prod/lower", fields=[("X-Size", "small")]).status, 400)
+        dev.wait_for("the event has the header as X-Size, not as x-size")
+
+    @full_only
+    def test_a_graphql_error_gets_a_hint_unless_it_is_about_the_query(self) -> None:
+        wheel(self.wheels, "graph", "1.0", code="""import json, logging, sqlite3
+def serve(query):
+    try: sqlite3.connect("/absent/db") if query == "stored" else int(query)
+    except Exception as error:
+        logging.exception("failed")
+        return {"statusCode": 200, "body": json.dumps({"errors": [{"message": str(error)}]})}
+""")
+        code = "import graph\ndef handler(event, context): return graph.serve(event['rawQueryString'])"
+        dev = self.serve({"src/index.py": code, "src/requirements.txt": "graph", "template.yaml": template(Hello=python(Timeout=60))})
+        self.assertIn(b"invalid literal", dev.get("/hello?wrong").body)
+        dev.wait_for("/hello?wrong 200")
+        self.assertNotIn("hint:", dev.process.output)
+        dev.get("/hello?stored")
+        dev.wait_for("unable to open database file; only /tmp is writable")
+
+    def test_the_placeholder_for_the_url_of_a_database_is_blamed(self) -> None:
+        code = ("import os\nfrom urllib.request import Request as create_engine\n"
+                "def handler(event, context): create_engine(os.environ['DB_URL'].replace('//', '//['))")
+        hello = python(Timeout=60, Environment={"Variables": {"DB_URL": {"Ref": "DatabaseUrl"}}})
+        stack = template(Hello=hello) | {"Parameters": {"DatabaseUrl": {"Type": "String"}}}
+        dev = self.serve({"src/index.py": code, "template.yaml": stack})
+        self.assertEqual(dev.get("/hello").status, 500)
+        dev.wait_for("because only a placeholder is in DB_URL, start a database, and pass --env DB_URL=")
 
     def test_a_value_that_is_missing_twice_is_named_once(self) -> None:
         stack = template(Hello=python(kind="Api")) | {"Parameters": {"Office": {"Type": "String"}}}

@@ -141,6 +141,11 @@ class Events(BuildCase):
         with Socket(dev.port, "/dev", [("Auth", "bad")], host="localhost") as socket:
             self.assertEqual(socket.response.status, 403)
 
+    def test_the_key_of_the_old_websocket_plugin_is_named(self) -> None:
+        done = command("import", "serverless.yml", folder=self.project(service({"websocket": {"routeKey": "$connect"}})))
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout + done.stderr, "`routeKey` belongs to .* now called `route`")
+
     def test_resources_override_and_extend_the_generated_ones(self) -> None:
         response = {"RestApiId": {"Ref": "ApiGatewayRestApi"}, "ResponseType": "INVALID_API_KEY", "StatusCode": "418"}
         dev = self.serve(service(http("my-items/{itemId}"), http("b"), resources={

@@ -22,6 +22,9 @@ struct ServerlessWebSocket {
 
   private func addRoute(_ event: ServerlessService.Event) {
     let route: Node = event.settings.isMap ? event.settings : Node(members: [("route", event.settings)], at: event.settings.origin)
+    if route["route"].isNull, !route["routeKey"].isNull {
+      return service.reject(route, "`routeKey` belongs to the deprecated serverless-websockets-plugin, and is now called `route`")
+    }
     guard let key = route["route"].knownText else { return service.reject(route, "a `websocket` event needs a `route`, indented below it") }
     let integration: Node = service.add(
       ServerlessNames.normalized(event.function) + "WebsocketsIntegration", "ApiGatewayV2::Integration", at: route,

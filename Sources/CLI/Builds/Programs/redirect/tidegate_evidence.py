@@ -190,6 +190,10 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
         invented = [name for name in inputs.placeholders() if inputs.variables[name] in held + re.split(r"""[\s'"]""", str(error))]
         invented += [name for name in inputs.placeholders() if isinstance(error, ValueError) and re.search(rf"""["']{name}["']""", code)]
         cause = trace(file, node, "", invented + (empty if is_about_absence or "" in held and isinstance(error, ValueError) else []))
+    # The placeholder for a URL begins with http, which no database's client can parse.
+    if not cause and innermost(error) is not frame and re.search(r"\b(create_(async_)?engine|make_url)\(", code):
+        addresses = [name for name in inputs.placeholders() if re.search(inputs.DATABASE_ADDRESS, name)]
+        cause = inputs.variable_step([name for name in addresses if inputs.variables[name].startswith("http://")])
     # A package may name the setting that it lacks.
     if not cause and innermost(error) is not frame and re.search("must|required|missing", str(error)):
         cause = trace(file, node, " ".join(word for word in re.findall(r"\w+", str(error)[:400]) if "_" in word) or "None", empty)

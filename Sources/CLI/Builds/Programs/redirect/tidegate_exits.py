@@ -42,6 +42,18 @@ def field_step(file: str, check: ast.If) -> str:
     return f"because the request is incomplete, send the {' and the '.join(absent)}" if absent and is_request else ""
 
 
+def header_step(file: str, check: ast.If) -> str:
+    """For a condition on a header that the code reads in another case than the event has it."""
+    lines = [(file, check), *suppliers(file, check, source(file, check))]
+    code = " ".join(source(*each) for line in lines for each in [line, *suppliers(*line, source(*line).split(" = ", 1)[-1])])
+    sent = inputs.event_fields.get("headers") or {}
+    reads_event = re.search(r"""\bevent(\.get\(|\[)["']headers["']""", code)
+    ignores_case = re.search(r"(?i)\.items\(\)|insensitive|normali|lower\w*\([^)]", code)
+    keys = re.findall(r"""\bheaders\b[^.\w]{0,12}\.get\(["']([\w-]+)["']""", code) if reads_event and not ignores_case else []
+    pairs = [(key, name) for key in keys for name in sent if name.lower() == key.lower() and name not in re.split("[\"']", code)]
+    return "".join(f"because the event has the header as {name}, not as {key}, read it in either case" for key, name in pairs[:1])
+
+
 def mapping_step(file: str, check: ast.If) -> str:
     """For a condition on fields that the code takes from the top of its event, although a mapping template has nested them."""
     event = inputs.event_fields
@@ -101,6 +113,7 @@ def guard(file: str, node: "Any") -> str:
             made = suppliers(file, each, lacking[1] or lacking[2]) if lacking else []
             cause = len(made) == 1 and lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
             cause = cause or route_step(source(*made[0]) if len(made) == 1 else source(file, each))
+            cause = cause or header_step(file, each)
             cause = cause or (field_step(file, each) if node in each.body else "") or claim_step(file, each) or mapping_step(file, each)
             if cause:
                 has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)

@@ -22,6 +22,7 @@ ENTRIES_MAX: int = 200
 MAIN_THREAD: int = _thread.get_ident()
 # What authors write in place of a value that they keep out of their repository.
 PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
+DATABASE_ADDRESS: str = r"(DATABASE|\bDB|SQL|POSTGRES|MONGO)\w*(UR[IL]|HOST)"
 CREDENTIAL: str = r"(?i)(PASS|PASSWORD|_PWD|TOKEN|SECRET|(API|SECRET|ACCESS|PRIVATE)_?KEY)$"
 # Variables for tests, emulators and logs, which a deployed function does without.
 SWITCH: str = r"PYTEST_\w+|CI|AWS_SAM_LOCAL|IS_OFFLINE|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
@@ -248,7 +249,7 @@ def variable_step(names: "list[str]") -> str:
         step = f"start your own, such as a database, and pass {options(absent + invented)}"
         return f"because the resource in {', '.join(invented)} exists only at AWS, {step}"
     facts = [f"{fact} {', '.join(found)}" for fact, found in (("nothing sets", absent), ("only a placeholder is in", invented)) if found]
-    is_database = any(re.search(r"(DATABASE|\bDB|SQL|POSTGRES|MONGO)\w*(UR[IL]|HOST)", name) for name in absent + invented)
+    is_database = any(re.search(DATABASE_ADDRESS, name) for name in absent + invented)
     action = "start a database, and pass" if is_database else "pass"
     return f"because {' and '.join(facts)}, {action} {options(absent + invented)}{renaming(absent)}" if facts else ""
 
