@@ -265,6 +265,8 @@ class Clones(BuildCase):
         self.assertIn("failed: ValueError: it was imported", self.failure(files))
         files["infra/app.py"] = "import os\nif not os.path.isdir(os.getcwd() + '/out'):\n    raise ValueError('run `make bundle` first')"
         self.assertIn("infra/app.py:3: run the command in that message", self.failure(files))
+        files["infra/app.py"] = files["infra/app.py"].replace("make bundle", "cdk deploy")
+        self.assertIn("infra/app.py:3: change the settings", self.failure(files))
 
     @full_only
     def test_an_application_behind_serverless_wsgi_gets_the_stage_that_its_address_has(self) -> None:

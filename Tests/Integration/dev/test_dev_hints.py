@@ -197,33 +197,40 @@ class Hints(BuildCase):
             dev.wait_for(text)
         with socket.create_connection(("127.0.0.1", dev.port)) as client:
             client.sendall(b"\x81\x02hi\r\n\r\n")
-            dev.wait_for("ms: the client sent no valid HTTP request")
+            dev.wait_for("ms: the request line or a header is malformed")
 
     def test_the_case_of_a_header_is_named_only_if_it_matters(self) -> None:
         code = """def handler(event, context):
     headers = event.get("headers") or {}
-    if event["path"] == "/either":
-        size = headers.get("x-size") or headers.get("X-Size")
-        if size != "big":
-            return {"statusCode": 409}
+    lowered = {key.lower(): headers[key] for key in headers}
+    colour = headers.get("X-Colour", "")
+    if not colour:
+        colour = headers.get("x-colour", "")
     size = headers.get("x-size", "")
+    known = lowered.get("x-size")
+    if known == "big":
+        return {"statusCode": 409}
+    if colour == "red":
+        return {"statusCode": 410}
+    if size == "tiny" or event["path"] == "/other":
+        return {"statusCode": 412}
     if "small" not in size:
         return {"statusCode": 400}
 """
         dev = self.serve({"src/index.py": code, "template.yaml": template(Hello=python("/{proxy+}", kind="Api", Timeout=60))})
-        self.assertEqual(dev.get("/Prod/either", fields=[("X-Size", "small")]).status, 409)
-        dev.wait_for("returned 409")
+        for status, path, field in ((409, "a", ("X-Size", "big")), (410, "a", ("X-Colour", "red")), (412, "other", ("X-Size", "small"))):
+            self.assertEqual(dev.get("/Prod/" + path, fields=[field]).status, status)
+            dev.wait_for(f"returned {status}")
         self.assertNotIn("in either case", dev.process.output)
-        self.assertEqual(dev.get("/Prod/lower", fields=[("X-Size", "small")]).status, 400)
+        self.assertEqual(dev.get("/Prod/a", fields=[("X-Size", "small")]).status, 400)
         dev.wait_for("the event has the header as X-Size, not as x-size")
 
     @full_only
     def test_a_graphql_error_gets_a_hint_unless_it_is_about_the_query(self) -> None:
-        wheel(self.wheels, "graph", "1.0", code="""import json, logging, sqlite3
+        wheel(self.wheels, "graph", "1.0", code="""import json, sqlite3
 def serve(query):
     try: sqlite3.connect("/absent/db") if query == "stored" else int(query)
     except Exception as error:
-        logging.exception("failed")
         return {"statusCode": 200, "body": json.dumps({"errors": [{"message": str(error)}]})}
 """)
         code = "import graph\ndef handler(event, context): return graph.serve(event['rawQueryString'])"
@@ -236,12 +243,15 @@ def serve(query):
 
     def test_the_placeholder_for_the_url_of_a_database_is_blamed(self) -> None:
         code = ("import os\nfrom urllib.request import Request as create_engine\n"
-                "def handler(event, context): create_engine(os.environ['DB_URL'].replace('//', '//['))")
+                "def handler(event, context):\n    url = event['rawQueryString'] or '//[' + os.environ['DB_URL']\n    create_engine(url)")
         hello = python(Timeout=60, Environment={"Variables": {"DB_URL": {"Ref": "DatabaseUrl"}}})
         stack = template(Hello=hello) | {"Parameters": {"DatabaseUrl": {"Type": "String"}}}
         dev = self.serve({"src/index.py": code, "template.yaml": stack})
         self.assertEqual(dev.get("/hello").status, 500)
         dev.wait_for("because only a placeholder is in DB_URL, start a database, and pass --env DB_URL=")
+        dev.get("/hello?shop")
+        dev.wait_for("/hello?shop 500")
+        self.assertNotRegex(dev.process.output, "'shop'.*placeholder is in")
 
     def test_a_value_that_is_missing_twice_is_named_once(self) -> None:
         stack = template(Hello=python(kind="Api")) | {"Parameters": {"Office": {"Type": "String"}}}

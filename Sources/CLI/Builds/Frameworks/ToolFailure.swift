@@ -167,8 +167,9 @@ struct ToolFailure {
     }
     var steps: [String] = ["check \(place), which runs when the tool loads the project"]
     if let advice {
-      let namesCommand: Bool = exception?.range(of: "\\b[Rr]un:? `[^`]+`", options: .regularExpression) != nil
-      if namesCommand, advice.hasPrefix("change the request or the data") { return "\(place): run the command in that message" }
+      let namesBuild: Bool = exception?.range(of: #"\b[Rr]un:? `(?![^`]*(deploy|destroy))[^`]+`"#, options: .regularExpression) != nil
+      let lacksFile: Bool = advice.range(of: #"^change .* `if not .*\b(exists|is_?dir|is_?file)\("#, options: .regularExpression) != nil
+      if namesBuild, lacksFile { return "\(place): run the command in that message" }
       steps = ["\(place): " + advice.replacing("the request, ", with: "")]
       steps[0].replace("the request or the data", with: "the settings")
       steps[0].replace(", or declare it in a template for --resources", with: ", because templates' resources do not exist yet")

@@ -162,8 +162,8 @@ struct RefusalAdvice: Sendable {
     }
     guard exchange.pointee.status >= 400 else { return nil }
     guard let (error, reason) = exchange.gatewayError else {
+      if exchange.methodName.text == "-" { return "the request line or a header is malformed, incomplete, too large or not supported" }
       if exchange.pointee.status >= 500 { return "the route's integration returned this status; see its log and any hint above" }
-      if exchange.methodName.text == "-" { return "the client sent no valid HTTP request" }
       if operations.isEmpty, exchange.pointee.route < 0 { return "no HTTP route is declared; call a function with `tidegate invoke`" }
       let isUnrouted: Bool =
         exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"] + Array(basePaths.values)).contains(first)

@@ -267,8 +267,9 @@ def report_result(result: object) -> None:
     is_denied |= lacks_policy and bool(re.search("(?i)unauthori|deny|denied|forbid|invalid", str(result)))
     has_errors = bool(errors) or (status == "400" or status.startswith("5")) and any(package_errors.copy().values())
     # A GraphQL server responds with 200. Most of its errors are about the query, and need no hint.
-    listed = [text for text in package_errors.copy() if re.match(r'{ ?"errors"', body) and text.partition(": ")[2][:30] in body]
-    has_errors |= any(advice(text, "", rules("Guesses")) for text in listed)
+    listed = re.findall(r'"errors": ?\[ ?{ ?"message": ?"([^"]{1,160})', body) if status == "200" and not errors else []
+    for text in [each for each in listed[:1] if advice(each, "", rules("Guesses"))]:
+        hint(f"the response has the error {text}; {advice(text)}")
     is_refused = is_denied or status in ("401", "403") or "unauthori" in body[:60].lower()
     is_error = status.startswith(("4", "5")) or status == "200" and (is_refused or bool(re.match(r'(?i){ ?"error": ?"\w', body)))
     # The code may have recovered from its errors, and refused the request for another reason.

@@ -193,7 +193,9 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
     # The placeholder for a URL begins with http, which no database's client can parse.
     if not cause and innermost(error) is not frame and re.search(r"\b(create_(async_)?engine|make_url)\(", code):
         addresses = [name for name in inputs.placeholders() if re.search(inputs.DATABASE_ADDRESS, name)]
-        cause = inputs.variable_step([name for name in addresses if inputs.variables[name].startswith("http://")])
+        passed = " ".join(each for each in values.values() if type(each) is str)
+        rejected_names = [name for name in addresses if inputs.variables[name] in passed or "sqlalchemy.dialects:http" in str(error)]
+        cause = inputs.variable_step([name for name in rejected_names if inputs.variables[name].startswith("http://")])
     # A package may name the setting that it lacks.
     if not cause and innermost(error) is not frame and re.search("must|required|missing", str(error)):
         cause = trace(file, node, " ".join(word for word in re.findall(r"\w+", str(error)[:400]) if "_" in word) or "None", empty)

@@ -1,5 +1,6 @@
 """Finds the `return` or `raise` that ended a call, and the condition that led there."""
 import ast
+import linecache
 import re
 from typing import Any
 
@@ -9,6 +10,7 @@ from tidegate_tracing import TRACE_WIDTH, bindings, lookup_step, quoted, source,
 
 # An assignment such as `body["limit"] = 400`, whose number is no status.
 DATA_FIELD: str = r"(?i)\w+[.\[](?![^=]*(status|code))[^=]*= ?\d"
+EVENT_HEADERS: str = r'\(?event(\["headers"\]|\.get\("headers"(, ?{})?\))( or {})?\)?'
 
 
 def route_step(code: str) -> str:
@@ -43,15 +45,20 @@ def field_step(file: str, check: ast.If) -> str:
 
 
 def header_step(file: str, check: ast.If) -> str:
-    """For a condition on a header that the code reads in another case than the event has it."""
-    lines = [(file, check), *suppliers(file, check, source(file, check))]
-    code = " ".join(source(*each) for line in lines for each in [line, *suppliers(*line, source(*line).split(" = ", 1)[-1])])
-    sent = inputs.event_fields.get("headers") or {}
-    reads_event = re.search(r"""\bevent(\.get\(|\[)["']headers["']""", code)
-    ignores_case = re.search(r"(?i)\.items\(\)|insensitive|normali|lower\w*\([^)]", code)
-    keys = re.findall(r"""\bheaders\b[^.\w]{0,12}\.get\(["']([\w-]+)["']""", code) if reads_event and not ignores_case else []
-    pairs = [(key, name) for key in keys for name in sent if name.lower() == key.lower() and name not in re.split("[\"']", code)]
-    return "".join(f"because the event has the header as {name}, not as {key}, read it in either case" for key, name in pairs[:1])
+    """For a condition on one header, which the code takes straight from the event, but in another case than the event has it."""
+    made = [] if isinstance(check.test, ast.BoolOp) else suppliers(file, check, source(file, check))
+    assignment = source(*made[0]).replace("'", '"') if len(made) == 1 else ""
+    read = re.fullmatch(r'\w+ = (.+)\.get\("([\w-]+)"(, ?"")?\)(\.lower\(\))?', assignment)
+    if not read:
+        return ""
+    holder, key = read.groups()[:2]
+    holders = [source(*each).partition(" = ")[2] for each in suppliers(*made[0], holder)] if holder.isidentifier() else [holder]
+    code = "".join(linecache.getlines(file)).replace("'", '"')
+    is_unchanged = re.fullmatch(EVENT_HEADERS, " ".join(holders).replace("'", '"')) and not re.search(r'event\["headers"\] ?=[^=]', code)
+    sent = [name for name in inputs.event_fields.get("headers") or {} if name.lower() == key.lower()]
+    if not is_unchanged or len(sent) != 1 or f'.get("{sent[0]}"' in code:
+        return ""
+    return f"because the event has the header as {sent[0]}, not as {key}, read it in either case"
 
 
 def mapping_step(file: str, check: ast.If) -> str:
