@@ -27,7 +27,7 @@ struct MakefileBuilder {
       if working == nil { try BuildFiles.copySource(project, to: scratch.path) }
       var command: ExternalCommand = ExternalCommand(
         ["make", "-f", makefile, "build-" + source.id], in: working ?? scratch.path, adding: ["ARTIFACTS_DIR": output])
-      // If another make has started Tidegate, this one would name its folders, and so hide the cause of a failure.
+      // Under a parent make, make prints "Entering directory" lines, which would end up in the error of a failed build.
       command.environment["MAKELEVEL"] = nil
       command.environment["GNUMAKEFLAGS", default: ""] += " --no-print-directory"
       if let python {

@@ -190,8 +190,9 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
         invented = [name for name in inputs.placeholders() if inputs.variables[name] in held + re.split(r"""[\s'"]""", str(error))]
         invented += [name for name in inputs.placeholders() if isinstance(error, ValueError) and re.search(rf"""["']{name}["']""", code)]
         cause = trace(file, node, "", invented + (empty if is_about_absence or "" in held and isinstance(error, ValueError) else []))
-    # The placeholder for a URL begins with http, which no database's client can parse.
-    if not cause and innermost(error) is not frame and re.search(r"\b(create_(async_)?engine|make_url)\(", code):
+    # The placeholder for a URL begins with http, which SQLAlchemy rejects as the address of a database.
+    is_engine_error = innermost(error) is not frame and re.search(r"\b(create_(async_)?engine|make_url)\(", code)
+    if not cause and is_engine_error:
         addresses = [name for name in inputs.placeholders() if re.search(inputs.DATABASE_ADDRESS, name)]
         passed = " ".join(each for each in values.values() if type(each) is str)
         rejected_names = [name for name in addresses if inputs.variables[name] in passed or "sqlalchemy.dialects:http" in str(error)]

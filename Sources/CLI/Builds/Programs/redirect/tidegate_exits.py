@@ -10,6 +10,7 @@ from tidegate_tracing import TRACE_WIDTH, bindings, lookup_step, quoted, source,
 
 # An assignment such as `body["limit"] = 400`, whose number is no status.
 DATA_FIELD: str = r"(?i)\w+[.\[](?![^=]*(status|code))[^=]*= ?\d"
+# `event["headers"]` or `event.get("headers")`, with or without an empty default.
 EVENT_HEADERS: str = r'\(?event(\["headers"\]|\.get\("headers"(, ?{})?\))( or {})?\)?'
 
 
