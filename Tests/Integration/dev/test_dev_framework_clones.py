@@ -261,7 +261,7 @@ class Clones(BuildCase):
         self.assertIn("failed: ValueError: it was imported", followed.stderr)
         self.assertIn("failed: ValueError: it was imported", self.failure(files | {"pyproject.toml": "[build-system]"}))
         files |= {"infra/app.py": "import stack", "infra/stack.py": "import json, queue, beside", "lib/queue.py": "1 / 0",
-                  "lib/beside.py": "raise ValueError('it was imported')", "setup.py": "setup(package_dir={'': 'lib'})"}
+                  "lib/beside.py": "raise ValueError('it was imported')", "setup.py": "setup(package_dir={'a': 'b',\n'': 'lib'})"}
         self.assertIn("failed: ValueError: it was imported", self.failure(files))
         files["infra/app.py"] = "import os\nif not os.path.isdir(os.getcwd() + '/out'):\n    raise ValueError('run `make bundle` first')"
         self.assertIn("infra/app.py:3: run the command in that message", self.failure(files))

@@ -40,7 +40,8 @@ def package_step(error: BaseException) -> str:
     if PACKAGES[module].lower() in listed:
         return ""
     place = f" in place of {module.lower()}" if module.lower() in listed else ""
-    return f"because the package for {module} is {PACKAGES[module]}, require that{place}, or follow a warning above about it or a layer"
+    other = "pass the --value in the warning above" if "TIDEGATE_LACKS_LAYER" in os.environ else "follow any warning about it above"
+    return f"because the package for {module} is {PACKAGES[module]}, require that{place}, or {other}"
 
 
 def submodule_step(error: BaseException) -> str:

@@ -175,7 +175,7 @@ def module_advice(name: str, code: str) -> str:
     for folder in holders(name, ROOT):
         if folder != ROOT:
             inner = shown(folder)
-            edit = code and f", import {inner.replace('/', '.')}.{name}, or add a package's requirement"
+            edit = settings_edit(inner) or code and f", import {inner.replace('/', '.')}.{name}, or add a package's requirement"
             return f"{inner}/ has that name but is not searched; pass --env PYTHONPATH={inner}{edit}"
     if name == os.path.basename(ROOT[:-1]):
         return f"{name} is the function's folder itself; import without that prefix"
@@ -193,6 +193,13 @@ def module_advice(name: str, code: str) -> str:
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
         return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
     return ""
+
+
+def settings_edit(folder: str) -> str:
+    """For Django's layout P/P/settings.py. Once the outer folder is searched, the name P means the inner package."""
+    module = os.environ.get("DJANGO_SETTINGS_MODULE", "")
+    is_hidden = module.startswith(folder.replace("/", ".") + ".") and os.path.isfile(f"{ROOT}{folder}/{module.split('.')[0]}/__init__.py")
+    return f", and change the settings' module from {module} to {module[len(folder) + 1:]}" if is_hidden else ""
 
 
 def unprefixed_import(name: str, code: str) -> str:
