@@ -13,7 +13,8 @@ SUMMARY: str = "Self-hosted API gateway that is compatible with AWS API Gateway"
 STATIC_LIBRARIES: dict[str, str] = {
     "Swift runtime, Foundation and libdispatch": "Apache-2.0 WITH Swift-exception", "ICU (in Foundation)": "Unicode-3.0",
     "swift-argument-parser": "Apache-2.0 WITH Swift-exception", "Yams with libyaml": "MIT", "libarchive": "BSD-2-Clause",
-    "libraft 0.22.1": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "libinjection": "BSD-3-Clause", "toml++": "MIT"}
+    "libraft 0.22.1": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "libinjection": "BSD-3-Clause", "toml++": "MIT",
+    "cmark-gfm": "BSD-2-Clause AND MIT"}
 
 
 class PackagingError(Exception):

@@ -21,7 +21,8 @@ WORK: Path = ROOT / ".build/package"
 
 def library_list(binary: Binary) -> str:
     lines = ["Linked into the binary:", *(f"  {name}\t{license_name}" for name, license_name in STATIC_LIBRARIES.items()), "",
-             "Shared libraries. The images hold all of them, the wheel all but the C, C++ and zlib libraries, and the .deb none:"]
+             "Shared libraries. The images hold all of them, and the .deb none. The wheel holds all but the C, C++ and zlib libraries,",
+             "and APR-util with the libraries that only it needs:"]
     for library in sorted(shared_libraries(binary.path), key=lambda path: path.name):
         package = debian_package(library)
         lines.append(f"  {library.name}\t" + (run("dpkg-query", "--show", package).strip() if package else "unknown package"))
@@ -46,7 +47,10 @@ def publish(finished: Path, dist: Path) -> None:
     put(finished / "SHA256SUMS", "".join(sums))
     for earlier in (path for pattern in ("deb", "whl", "oci.tar") for path in dist.glob(f"tidegate[-_]*.{pattern}")):
         earlier.unlink()
-    shutil.copytree(finished, dist, dirs_exist_ok=True)
+    # copytree would give `dist` the mode of the temporary folder, which only its owner can read.
+    dist.mkdir(parents=True, exist_ok=True)
+    for path in finished.iterdir():
+        shutil.copy(path, dist)
 
 
 def main() -> int:

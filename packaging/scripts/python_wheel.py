@@ -1,4 +1,5 @@
 """Builds the wheel. auditwheel adds the shared libraries and chooses the manylinux tag."""
+import dataclasses
 import os
 import platform
 from pathlib import Path
@@ -10,7 +11,11 @@ TOOLS: Path = ROOT / "var/package/venv/bin"
 
 
 def build(binary: Binary, work: Path, dist: Path) -> Path:
-    plain = pack(binary, work, work, TOOLS / "python3")
+    # APR-util needs libcrypt, which needs glibc 2.36, and the system's libexpat. Only the passwords of Ingresses use it.
+    portable = dataclasses.replace(binary, path=work / "portable")
+    put(portable.path, binary.path.read_bytes(), 0o755)
+    run(TOOLS / "patchelf", "--remove-needed", "libaprutil-1.so.0", portable.path)
+    plain = pack(portable, work, work, TOOLS / "python3")
     run("env", f"PATH={TOOLS}:{os.environ['PATH']}", "auditwheel", "repair", "--wheel-dir", work / "repaired", plain)
     [wheel] = (work / "repaired").glob("*.whl")
     put(dist / wheel.name, wheel.read_bytes())

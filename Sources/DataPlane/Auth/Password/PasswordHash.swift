@@ -11,6 +11,9 @@ public enum PasswordHash {
 
   /// Why a hash cannot be used. Nil if it can.
   public static func refusal(of hash: String) -> String? {
+    guard tg_has_apr_util() || ["{SSHA}", "{PLAIN}"].contains(where: hash.hasPrefix) else {
+      return "needs APR-util, which Tidegate's wheel lacks; use an image or the Debian package"
+    }
     let parts: [Substring] = hash.split(separator: "$")
     if ["$2a$", "$2b$", "$2y$"].contains(where: hash.hasPrefix), parts.count == 3, let cost = Int(parts[1]) {
       return cost <= bcryptCostMax ? nil : "has a bcrypt cost above \(bcryptCostMax)"
@@ -33,7 +36,7 @@ public enum PasswordHash {
       return EVP_Digest(salted, salted.count, &digest, nil, EVP_sha1(), nil) == 1 && areEqual(digest, Array(stored.prefix(sha1Bytes)))
     }
     let text: [CChar] = password.map { CChar(truncatingIfNeeded: $0) } + [0]
-    return !password.contains(0) && apr_password_validate(text, hash) == 0
+    return tg_has_apr_util() && !password.contains(0) && apr_password_validate(text, hash) == 0
   }
 
   private static func areEqual(_ left: [UInt8], _ right: [UInt8]) -> Bool {
