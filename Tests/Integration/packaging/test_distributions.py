@@ -1,4 +1,5 @@
 """The wheel and data folders on Debian 12 and 13, post-quantum TLS, and pip's build from source. Most runs in `make test-packages`."""
+import base64
 import contextlib
 import hashlib
 import json
@@ -9,11 +10,13 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 from debian_cache import fresh_root
 from support import deployed_fixture, deployers
 from support.certificates import openssl
-from support.harness import ROOT, Gateway, configuration, free_port, loopback, parse_metrics, wait_until
+from support.harness import ROOT, Gateway, binary, configuration, free_port, loopback, parse_metrics, wait_until
+from support.ingress_site import IngressSite
 from support.kube_control_plane import eventually
 from support.serverless import get, write
 from support.tls_contexts import server_context
@@ -131,6 +134,25 @@ class Wheel(DistributionCase):
         write(self.work, {"tidegate.yaml": config})
         with self.serving([*program, "run"], port, b"hello") as process:
             self.assertEqual(get(port, "/").status, 200, process.output)
+
+    def test_it_needs_only_glibc_2_35_and_the_libraries_that_every_system_has(self):
+        self.assertLessEqual(int(re.search(r"manylinux_2_(\d+)", package(r".*\.whl").name)[1]), 35)
+        loaded = run("ldd", self.unpack_wheel())
+        outside = set(re.findall(r"(?m)^\s(lib[\w+]+)\S* => (?!.*/tidegate\.libs/)", loaded))
+        self.assertEqual(outside - {"libpthread"}, {"libc", "libm", "libz", "libstdc++", "libgcc_s"})
+
+    def test_it_refuses_the_password_hashes_that_it_cannot_check(self):
+        hashed = run("openssl", "passwd", "-apr1", "tea").strip()
+        for program, status in ((binary(), 200), (self.unpack_wheel(), 401)):
+            with mock.patch.dict(os.environ, TIDEGATE_BIN=str(program)), IngressSite() as site, Upstream() as app:
+                site.service("app", app.port)
+                site.secret("users", {"auth": f"ann:{hashed}\nbob:{{PLAIN}}tea"})
+                site.ingress("a", auth_type="basic", auth_secret="users")
+                site.start()
+                logins = [{"Authorization": "Basic " + base64.b64encode(pair).decode()} for pair in (b"ann:tea", b"bob:tea")]
+                self.assertEqual([site.request("a.test", "/", login).status for login in logins], [status, 200])
+                if status == 401:
+                    site.expect_event("a", "line 1 of `auth`.*needs APR-util")
 
     def test_on_debian_12(self):
         self.check_that_the_extra_works_offline(12, "pip install --user --break-system-packages", ".local/bin/tidegate")

@@ -88,6 +88,9 @@ class Packages(PackageCase):
         self.assertEqual(listed, {p.name: hashlib.sha256(p.read_bytes()).hexdigest() for p in DIST.iterdir() if p.name != "SHA256SUMS"})
         self.assertIn("libssl", (DIST / "LIBRARIES.txt").read_text())
 
+    def test_other_users_can_read_the_packages(self):
+        self.assertEqual([path for path in (DIST, *DIST.iterdir()) if not path.stat().st_mode & 0o004], [])
+
     def test_the_deb_serves_in_a_fresh_debian_12(self):
         self.check_the_deb(12)
 
@@ -97,6 +100,8 @@ class Packages(PackageCase):
     def check_the_deb(self, release):
         root, inside = self.folder / "root", self.install_deb(release)
         self.assertEqual(list(root.rglob("libswift*")), [])
+        # The binary refers to it only weakly, so it would also start without it.
+        self.assertIn("libaprutil", run(*inside, "ldd", "/usr/bin/tidegate"))
         self.assertRegex(run(*inside, "tidegate", "version"), r"\(commit [0-9a-f]{7}\)")
         self.assertTrue((root / "usr/share/bash-completion/completions/tidegate").stat().st_size)
         self.assertTrue((root / "etc/systemd/system/multi-user.target.wants/tidegate.service").is_symlink())
