@@ -153,17 +153,6 @@ class Hints(BuildCase):
         dev.wait_for("raise the function's timeout")
 
     @full_only
-    def test_a_slow_import_of_a_package_is_not_blamed_on_its_line(self) -> None:
-        files = {"src/index.py": "def handler(event, context):\n    import large", "src/large-1.dist-info/METADATA": "",
-                 "src/large.py": "import threading\nthreading.Event().wait()"}
-        dev = self.serve(files | {"template.yaml": template(Hello=python(Timeout=3, Handler="index.handler"))})
-        for _ in range(20):
-            dev.get("/hello")
-            if "index.py:2" in dev.process.output:
-                break
-        self.assertRegex(dev.process.output, "index.py:2: still running .* because it is still loading them")
-
-    @full_only
     def test_the_step_for_a_nested_django_project_renames_its_settings(self) -> None:
         code = "import os\n__import__(os.environ['DJANGO_SETTINGS_MODULE'])\nimport account\ndef handler(event, context): return 'served'"
         folder = self.project({"src/index.py": code, "template.yaml": template(Hello=python(Handler="index.handler")),
@@ -175,6 +164,9 @@ class Hints(BuildCase):
         step = "pass --env PYTHONPATH=shop, and change the settings' module from shop.shop.settings to shop.settings"
         self.assertIn(step, invoke("shop.shop.settings").stderr)
         self.assertIn("served", invoke("shop.settings", "--env", "PYTHONPATH=shop").stdout)
+        (folder / "src/shop/__init__.py").touch()
+        self.assertIn("pass --env PYTHONPATH=shop, import", invoke("shop.shop.settings").stderr)
+        self.assertIn("served", invoke("shop.shop.settings", "--env", "PYTHONPATH=shop").stdout)
 
     def test_an_error_inside_a_package_names_the_package(self) -> None:
         self.use_any_installer()

@@ -107,7 +107,7 @@ def add_own_package() -> None:
         if b"[build-system]" in manifest.read():
             sys.path += [os.path.abspath(folder) for folder in ("src", ".")]
     with contextlib.suppress(OSError), open("setup.py", errors="replace") as script:
-        roots = re.findall(r"""(?m)^[^#\n]*package_dir\s*=\s*{(?:[^}]{0,500},)?\s*(?:""|'')\s*:\s*["']([\w./-]+)["']""", script.read())
+        roots = re.findall(r"""(?m)^[^#\n]*package_dir\s*=\s*{(?:[^}#]{0,500},)?\s*(?:""|'')\s*:\s*["']([\w./-]+)["']""", script.read())
         sys.path += map(os.path.abspath, roots)
 
 

@@ -331,8 +331,6 @@ def deadline(seconds: float) -> "Iterator[None]":
             step = f"check what `{code}` waits for"
             if any(frame.f_code.co_name in ("serve_forever", "run_forever") for frame, _ in frames) and not event_fields:
                 step = f"move `{code}` under `if __name__ == '__main__':`"
-            elif re.match("(import|from) ", code) and not calls_aws:
-                step = "import fewer packages, because it is still loading them"
             elif any(kind_of(each) == "no item" for each in inputs.responses.copy().values()):
                 step += "; an item was absent, so if a loop waits for it, load it with --setup"
             elif calls_aws and "TIDEGATE_AWS_REDIRECT" in os.environ and not inputs.responses:

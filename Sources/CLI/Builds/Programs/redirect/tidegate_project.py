@@ -196,9 +196,11 @@ def module_advice(name: str, code: str) -> str:
 
 
 def settings_edit(folder: str) -> str:
-    """For Django's layout P/P/settings.py. Once the outer folder is searched, the name P means the inner package."""
+    """For Django's layout P/P/settings.py. Once the outer folder is searched, P means the inner one, unless both are packages."""
     module = os.environ.get("DJANGO_SETTINGS_MODULE", "")
-    is_hidden = module.startswith(folder.replace("/", ".") + ".") and os.path.isfile(f"{ROOT}{folder}/{module.split('.')[0]}/__init__.py")
+    top = module.split(".")[0]
+    is_inner_first = os.path.isfile(f"{ROOT}{folder}/{top}/__init__.py") and not os.path.isfile(f"{ROOT}{top}/__init__.py")
+    is_hidden = is_inner_first and module.startswith(folder.replace("/", ".") + ".")
     return f", and change the settings' module from {module} to {module[len(folder) + 1:]}" if is_hidden else ""
 
 
