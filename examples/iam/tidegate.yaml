@@ -1,4 +1,5 @@
-# An API that only signed requests reach. docs/guides/iam.md shows how to call it.
+# An API that only signed requests reach. docs/guides/iam.md shows how to call it. Start it with:
+#   BILLING_SECRET=a-secret-for-this-example tidegate run
 listeners: [{ address: "127.0.0.1:8080" }]
 iam:
   policies:

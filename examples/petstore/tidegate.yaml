@@ -1,6 +1,8 @@
 # The pet store (`make run-petstore`): a document made for AWS API Gateway, served as it is. What AWS keeps beside a document stands here.
-# docs/reference/configuration.md explains every key.
-node: { name: "${NODE:-petstore}", data: "../../var/petstore/${NODE:-petstore}", workers: 1 }
+# docs/reference/configuration.md explains every key. In a copy of this folder, start it with:
+#   tidegate origin --listen 127.0.0.1:9001 &
+#   tidegate run
+node: { name: "${NODE:-petstore}", data: "${DATA:-var}/${NODE:-petstore}", workers: 1 }
 listeners: [{ address: "127.0.0.1:${LISTEN:-8080}" }]
 admin: { listen: "127.0.0.1:${ADMIN:-9901}" }
 

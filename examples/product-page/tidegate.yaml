@@ -1,5 +1,8 @@
 # A product page from four backend calls (`make run-product-page`). backends.yaml plays the shop's services.
-node: { name: shop, data: ../../var/product-page/shop, workers: 1 }
+# In a copy of this folder, start it with:
+#   tidegate run --config backends.yaml &
+#   tidegate run
+node: { name: shop, data: "${DATA:-var}/shop", workers: 1 }
 listeners: [{ address: "127.0.0.1:${LISTEN:-8080}" }]
 admin: { listen: "127.0.0.1:${ADMIN:-9901}" }
 

@@ -1,6 +1,10 @@
 # The quickstart (`make run`): three gateways in front of two upstreams, all by this one file. docs/reference/configuration.md explains
 # every key. What differs from node to node comes from the environment, with the first node's values as defaults.
-node: { name: "${NODE:-edge-1}", zone: a, data: "../../var/quickstart/${NODE:-edge-1}", workers: 1 }
+# In a copy of this folder, start the upstreams and one gateway with:
+#   tidegate origin --listen 127.0.0.1:9001 &
+#   tidegate origin --listen 127.0.0.1:9002 &
+#   tidegate run
+node: { name: "${NODE:-edge-1}", zone: a, data: "${DATA:-var}/${NODE:-edge-1}", workers: 1 }
 
 # Who else is there. Nodes need one address to begin with and a key that they share; this key is for the quickstart on loopback alone:
 # draw your own with `tidegate keys generate` and keep it out of the file, as `keys: ["${CLUSTER_KEY}"]`.

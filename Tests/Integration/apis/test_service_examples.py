@@ -1,10 +1,50 @@
-"""The DynamoDB and product page examples, started as `make run-dynamodb` and `make run-product-page` start them."""
+"""The gateway examples, started as `make run-dynamodb` and `make run-product-page` start them, and from copies."""
+import contextlib
 import json
+import os
+import re
 import signal
 import unittest
 
-from support.harness import ROOT, Process, alone, binary, wait_until
-from support.serverless import Project, get
+from support.harness import ROOT, Process, alone, binary, free_port, full_only, wait_until
+from support.serverless import Project, command, get
+
+
+class Copies(unittest.TestCase):
+    def follow_init(self, name, path, status):
+        """Runs the commands that `init` prints, on free ports."""
+        outer = self.enterContext(Project({"home/.keep": ""}))
+        script = command("init", "--example", name, folder=outer / "home").stdout.split("Next:")[1]
+        ports = {port: str(free_port()) for port in ("8080", "9901", "7901", "9001", "9002", "5000")}
+
+        def moved(text):
+            return re.sub("|".join(ports), lambda found: ports[found[0]], text)
+        for file in (outer / "home" / name).glob("*.yaml"):
+            file.write_text(moved(file.read_text()))
+        programs = f"{os.path.dirname(binary())}:{ROOT}/var/test/venv/bin:{os.environ['PATH']}"
+        process = Process(["bash", "-ec", moved(script)], outer / "home", {"PATH": programs})
+        self.addCleanup(process.kill)
+
+        def responds():
+            process.require_alive()
+            with contextlib.suppress(OSError):
+                return get(int(ports["8080"]), path).status == status
+        wait_until(responds, f"{name} responds", 120)
+        self.assertEqual([each.name for each in outer.iterdir()], ["home"])
+
+    def test_those_with_backends(self):
+        for name, path in (("quickstart", "/get"), ("petstore", "/prod/pets/7"), ("product-page", "/products/1")):
+            with self.subTest(name):
+                self.follow_init(name, path, 200)
+
+    # It has the default admin port.
+    @alone
+    def test_iam(self):
+        self.follow_init("iam", "/orders/7", 403)
+
+    @full_only
+    def test_dynamodb(self):
+        self.follow_init("dynamodb", "/v1/notes", 200)
 
 
 # ops/quickstart tries the default ports first, so two runs at once can take the same one.

@@ -27,8 +27,17 @@ public enum Examples {
       NodeCommands.complain("tidegate: \(error)")
       return 1
     }
-    print("Wrote \(name)/. Next:\n\n  cd \(name)\n  tidegate \(BuildFiles.exists(name + "/tidegate.yaml") ? "run" : "dev")")
+    print("Wrote \(name)/. Next:\n\n  cd \(name)\n  " + commands(for: name).joined(separator: "\n  "))
     return 0
+  }
+
+  /// A gateway's example may list them, indented, in the comment that begins its configuration.
+  private static func commands(for name: String) -> [String] {
+    guard let configuration = BuildFiles.text(name + "/tidegate.yaml") else { return ["tidegate dev"] }
+    let indented: String = "#   "
+    let comment: [String] = configuration.components(separatedBy: "\n").prefix { $0.hasPrefix("#") }
+    let listed: [String] = comment.filter { $0.hasPrefix(indented) }.map { String($0.dropFirst(indented.count)) }
+    return listed.isEmpty ? ["tidegate run"] : listed
   }
 
   /// The copies belong to the user and are writable, whatever the package's files are.
