@@ -6,7 +6,7 @@
 #   curl --silent --retry 20 --retry-delay 1 --retry-connrefused --output /dev/null http://127.0.0.1:5000/moto-api/
 #   aws --endpoint-url http://127.0.0.1:5000 dynamodb create-table --cli-input-json file://table.json
 #   tidegate run
-node: { name: notes, data: "${DATA:-var}/notes", workers: 1 }
+node: { name: notes, data: "${EXAMPLE_DATA:-var}/notes", workers: 1 }
 listeners: [{ address: "127.0.0.1:${LISTEN:-8080}" }]
 admin: { listen: "127.0.0.1:${ADMIN:-9901}" }
 

@@ -2,7 +2,7 @@
 # docs/reference/configuration.md explains every key. In a copy of this folder, start it with:
 #   tidegate origin --listen 127.0.0.1:9001 &
 #   tidegate run
-node: { name: "${NODE:-petstore}", data: "${DATA:-var}/${NODE:-petstore}", workers: 1 }
+node: { name: "${NODE:-petstore}", data: "${EXAMPLE_DATA:-var}/${NODE:-petstore}", workers: 1 }
 listeners: [{ address: "127.0.0.1:${LISTEN:-8080}" }]
 admin: { listen: "127.0.0.1:${ADMIN:-9901}" }
 

@@ -1,5 +1,5 @@
 # Fixed responses that stand in for a catalog, a stock service, a seller directory and a review service.
-node: { name: backends, data: "${DATA:-var}/backends", workers: 1 }
+node: { name: backends, data: "${EXAMPLE_DATA:-var}/backends", workers: 1 }
 listeners: [{ address: "127.0.0.1:${LISTEN:-9001}" }]
 admin: { listen: "127.0.0.1:0" }
 

@@ -2,7 +2,7 @@
 # In a copy of this folder, start it with:
 #   tidegate run --config backends.yaml &
 #   tidegate run
-node: { name: shop, data: "${DATA:-var}/shop", workers: 1 }
+node: { name: shop, data: "${EXAMPLE_DATA:-var}/shop", workers: 1 }
 listeners: [{ address: "127.0.0.1:${LISTEN:-8080}" }]
 admin: { listen: "127.0.0.1:${ADMIN:-9901}" }
 

@@ -4,7 +4,7 @@
 #   tidegate origin --listen 127.0.0.1:9001 &
 #   tidegate origin --listen 127.0.0.1:9002 &
 #   tidegate run
-node: { name: "${NODE:-edge-1}", zone: a, data: "${DATA:-var}/${NODE:-edge-1}", workers: 1 }
+node: { name: "${NODE:-edge-1}", zone: a, data: "${EXAMPLE_DATA:-var}/${NODE:-edge-1}", workers: 1 }
 
 # Who else is there. Nodes need one address to begin with and a key that they share; this key is for the quickstart on loopback alone:
 # draw your own with `tidegate keys generate` and keep it out of the file, as `keys: ["${CLUSTER_KEY}"]`.

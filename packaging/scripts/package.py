@@ -21,8 +21,8 @@ WORK: Path = ROOT / ".build/package"
 
 def library_list(binary: Binary) -> str:
     lines = ["Linked into the binary:", *(f"  {name}\t{license_name}" for name, license_name in STATIC_LIBRARIES.items()), "",
-             "Shared libraries. The images hold all of them, and the .deb none. The wheel holds all but the C, C++ and zlib libraries,",
-             "and APR-util with the libraries that only it needs:"]
+             "Shared libraries. The images hold all of them, and the .deb none. The wheel leaves out the C, C++ and zlib libraries,",
+             "APR-util, and the libraries that only APR-util needs:"]
     for library in sorted(shared_libraries(binary.path), key=lambda path: path.name):
         package = debian_package(library)
         lines.append(f"  {library.name}\t" + (run("dpkg-query", "--show", package).strip() if package else "unknown package"))

@@ -31,7 +31,7 @@ public enum Examples {
     return 0
   }
 
-  /// A gateway's example may list them, indented, in the comment that begins its configuration.
+  /// The commands that start an example. Its tidegate.yaml may list them, indented, in the comment at the top.
   private static func commands(for name: String) -> [String] {
     guard let configuration = BuildFiles.text(name + "/tidegate.yaml") else { return ["tidegate dev"] }
     let indented: String = "#   "
